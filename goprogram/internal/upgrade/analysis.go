@@ -5,10 +5,11 @@ import (
 	"slices"
 )
 
-// Program is what a package offers to a cluster.
+// Program is the part of the user's package that a cluster runs: its constructor, its state and its methods.
 type Program struct {
-	// New creates the state. State is its first result, a pointer to a defined type.
-	New   *types.Func
+	// New creates the state.
+	New *types.Func
+	// State is the type of New's first result, a pointer to a defined type.
 	State types.Type
 	// Methods has the updates, queries and properties.
 	Methods []*types.Func
@@ -18,7 +19,7 @@ type Program struct {
 	Directives *Directives
 }
 
-// Analysis is the analysis of one program, between [CheckState] and [Analysis.Finish].
+// Analysis finds what would fail an upgrade of one program. [CheckState] begins it, and [Analysis.Finish] completes it.
 type Analysis struct {
 	*Source
 	Program

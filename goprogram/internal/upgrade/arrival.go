@@ -12,21 +12,24 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// arrivalChecker proves that the slices in a variable stay in the order of arrival, and that no search needs another.
-// Its methods report whether a piece of code allows that.
+// insertionOrderChecker proves that the slices in a variable are only kept in insertion order: the program never sorts
+// them, and no search relies on their order. An upgrade that changes the slices' method Less then need not be refused
+// (unsorted.go). Each "allows" method reports whether one piece of code is compatible with that proof.
 //
-// A use that it does not understand counts as keeping an order, so it errs towards refusing an upgrade. It overlooks an
-// order that the callers of an appending function keep. The upgrade then only warns.
-type arrivalChecker struct {
+// A use that the checker does not understand counts as keeping the slices sorted, so it errs towards refusing an
+// upgrade. It overlooks a slice that is sorted because the callers of an appending function append in order. The
+// upgrade then only warns.
+type insertionOrderChecker struct {
 	*variableChecker
-	// unkeyed has the values that struct literals give to a field without naming it.
+	// unkeyed has, for each field, the values that struct literals give to it without naming it.
 	unkeyed map[*types.Var][]ast.Expr
-	// seen has the variables of the current proof. They may share slices, so a doubt about one fails all.
+	// seen has the variables that the current proof has visited. They may share slices, so a doubt about one of them
+	// fails the whole proof.
 	seen map[*types.Var]bool
 }
 
-func newArrivalChecker(r *variableChecker) *arrivalChecker {
-	c := &arrivalChecker{variableChecker: r, unkeyed: map[*types.Var][]ast.Expr{}}
+func newInsertionOrderChecker(r *variableChecker) *insertionOrderChecker {
+	c := &insertionOrderChecker{variableChecker: r, unkeyed: map[*types.Var][]ast.Expr{}}
 	for literal := range gosource.Nodes[*ast.CompositeLit](r.Files...) {
 		for f, value := range r.FieldValues(literal) {
 			if r.Parent(value) == literal {
@@ -37,15 +40,17 @@ func newArrivalChecker(r *variableChecker) *arrivalChecker {
 	return c
 }
 
-// mentions returns the identifiers of v. An unnamed parameter, and the variable of a type switch, have no Definition.
-func (c *arrivalChecker) mentions(v *types.Var) []*ast.Ident {
+// mentions returns the identifiers that declare or use v. An unnamed parameter, and the variable of a type switch, have
+// no Definition.
+func (c *insertionOrderChecker) mentions(v *types.Var) []*ast.Ident {
 	if name := c.Definition(v); name != nil {
 		return append([]*ast.Ident{name}, c.References(v)...)
 	}
 	return c.References(v)
 }
 
-func (c *arrivalChecker) variable(v *types.Var) bool {
+// allowsVariable checks all uses of v, which may be nil, and all values that it is given.
+func (c *insertionOrderChecker) allowsVariable(v *types.Var) bool {
 	if v == nil || v.Embedded() || v.Kind() == types.ResultVar || !c.Owns(v.Pkg()) {
 		return false // such a variable has uses that do not name it, or that are not in the source
 	}
@@ -54,58 +59,62 @@ func (c *arrivalChecker) variable(v *types.Var) bool {
 	}
 	c.seen[v] = true
 
-	return every(c.mentions(v), func(id *ast.Ident) bool { return c.use(id) }) &&
-		every(c.unkeyed[v], func(value ast.Expr) bool { return c.stored(value, v) })
+	return every(c.mentions(v), func(id *ast.Ident) bool { return c.allowsUse(id) }) &&
+		every(c.unkeyed[v], func(value ast.Expr) bool { return c.allowsStored(value, v) })
 }
 
-// root returns the variable or field that e is, or is a part of, or nil.
-func (c *arrivalChecker) root(e ast.Expr) *types.Var {
+// rootVariable returns the variable or field that e names, or that e indexes, slices or dereferences, or else nil.
+func (c *insertionOrderChecker) rootVariable(e ast.Expr) *types.Var {
 	if v, ok := c.Info.ObjectOf(gosource.NameOf(gosource.Container(e))).(*types.Var); ok {
 		return v.Origin()
 	}
 	return nil
 }
 
-// use checks what the program does with e, which is such a slice or leads to some.
-func (c *arrivalChecker) use(e ast.Expr) bool {
+// allowsUse checks what the program does with e, which is one of the slices, or a pointer or container that leads to
+// them.
+func (c *insertionOrderChecker) allowsUse(e ast.Expr) bool {
 	switch p := c.Parent(e).(type) {
 	case *ast.Field, *ast.BinaryExpr: // a declaration, or a comparison with nil
 		return true
 	case *ast.ParenExpr, *ast.StarExpr, *ast.UnaryExpr:
-		return c.use(p.(ast.Expr))
+		return c.allowsUse(p.(ast.Expr))
 	case *ast.SliceExpr:
-		hasNoRoom := p.Max != nil && types.ExprString(p.Max) == "0" // as in append(s[:0:0], s...)
-		return hasNoRoom || c.use(p)
+		hasNoCapacity := p.Max != nil && types.ExprString(p.Max) == "0" // as in append(s[:0:0], s...)
+		return hasNoCapacity || c.allowsUse(p)
 	case *ast.IndexExpr:
-		return (!c.mayBeItem(p) || c.element(p)) && (!c.mayBeSlice(p) || c.use(p))
+		return (!c.mayBeItem(p) || c.allowsItemUse(p)) && (!c.mayBeSlice(p) || c.allowsUse(p))
 	case *ast.SelectorExpr:
 		if p.Sel == e {
-			return c.use(p)
+			return c.allowsUse(p)
 		}
+
+		// A method of the user's is checked through its receiver. A call of Less suggests that the order matters.
 		method := c.FuncOf(p)
 		isFollowed := c.FuncDecl(method) != nil && method.Name() != "Less"
-		return isFollowed && c.variable(method.Origin().Signature().Recv())
+		return isFollowed && c.allowsVariable(method.Origin().Signature().Recv())
 	case *ast.RangeStmt:
 		if p.X != e {
-			return c.stored(p.X, c.root(e))
+			return c.allowsStored(p.X, c.rootVariable(e))
 		}
-		return p.Value == nil || !c.mayBeSlice(p.Value) || c.variable(c.root(p.Value))
+		return p.Value == nil || !c.mayBeSlice(p.Value) || c.allowsVariable(c.rootVariable(p.Value))
 	case *ast.KeyValueExpr:
-		key := c.root(p.Key)
-		return key != nil && key.IsField() && c.assignment(e, []ast.Expr{p.Key}, []ast.Expr{p.Value})
+		key := c.rootVariable(p.Key)
+		return key != nil && key.IsField() && c.allowsAssignment(e, []ast.Expr{p.Key}, []ast.Expr{p.Value})
 	case *ast.AssignStmt, *ast.ValueSpec:
 		targets, values := gosource.Sides(p)
-		return values == nil || c.assignment(e, targets, values)
+		return values == nil || c.allowsAssignment(e, targets, values)
 	case *ast.CallExpr:
-		return c.argument(p, slices.Index(p.Args, e))
+		return c.allowsArgument(p, slices.Index(p.Args, e))
 	case *ast.ReturnStmt:
 		return c.isOnlyForClients(p)
 	}
 	return false
 }
 
-// mayBeSlice reports whether an element of a container may be such a slice itself, and not one of its items.
-func (c *arrivalChecker) mayBeSlice(e ast.Expr) bool {
+// mayBeSlice reports whether e, an element of a container, may be one of the slices, as the value in a map of slices
+// is.
+func (c *insertionOrderChecker) mayBeSlice(e ast.Expr) bool {
 	t := c.Info.TypeOf(e)
 	if t == nil { // a blank identifier
 		return false
@@ -113,24 +122,25 @@ func (c *arrivalChecker) mayBeSlice(e ast.Expr) bool {
 	return gotypes.Is[*types.Slice](t) || types.IsInterface(t) || sortableIn(t) != nil
 }
 
-// mayBeItem reports whether e may be an item of such a slice. Items can be slices or interfaces too, so this and
-// mayBeSlice can both hold.
-func (c *arrivalChecker) mayBeItem(e *ast.IndexExpr) bool {
+// mayBeItem reports whether e may be an item of one of the slices. Items can be slices or interfaces too, so mayBeItem
+// and mayBeSlice can both hold.
+func (c *insertionOrderChecker) mayBeItem(e *ast.IndexExpr) bool {
 	inMap := gotypes.Is[*types.Map](c.Info.TypeOf(e.X))
 	return !c.mayBeSlice(e) || !inMap && sortableIn(c.Info.TypeOf(e)) == nil
 }
 
-// assignment checks e, which is one of left or right.
-func (c *arrivalChecker) assignment(e ast.Expr, left, right []ast.Expr) bool {
+// allowsAssignment checks an assignment of right to left, in which e is one of the targets or one of the values.
+func (c *insertionOrderChecker) allowsAssignment(e ast.Expr, left, right []ast.Expr) bool {
 	if i := slices.Index(left, e); i >= 0 {
-		return i < len(right) && c.stored(right[i], c.root(e))
+		return i < len(right) && c.allowsStored(right[i], c.rootVariable(e))
 	}
 	target := left[slices.Index(right, e)]
-	return types.ExprString(target) == "_" || c.variable(c.root(target))
+	return types.ExprString(target) == "_" || c.allowsVariable(c.rootVariable(target))
 }
 
-// element checks a use of an item. A function that sorts by hand assigns items, and one that searches halves an index.
-func (c *arrivalChecker) element(e *ast.IndexExpr) bool {
+// allowsItemUse checks a use of an item. It fails at the signs of a hand-written sort, which assigns existing items,
+// and of a binary search, which halves an index.
+func (c *insertionOrderChecker) allowsItemUse(e *ast.IndexExpr) bool {
 	if a, ok := c.Parent(e).(*ast.AssignStmt); ok && a.Tok == token.ASSIGN && slices.Contains(a.Lhs, ast.Expr(e)) {
 		_, isNewItem := a.Rhs[0].(*ast.CompositeLit)
 		return isNewItem && len(a.Rhs) == 1
@@ -139,7 +149,8 @@ func (c *arrivalChecker) element(e *ast.IndexExpr) bool {
 	return fn == nil || gosource.First(fn, c.bisects) == nil
 }
 
-func (c *arrivalChecker) bisects(n ast.Node) bool {
+// bisects reports whether n looks like a step of a binary search.
+func (c *insertionOrderChecker) bisects(n ast.Node) bool {
 	switch n := n.(type) {
 	case *ast.BinaryExpr:
 		return n.Op == token.SHR || n.Op == token.QUO && types.ExprString(n.Y) == "2"
@@ -149,60 +160,63 @@ func (c *arrivalChecker) bisects(n ast.Node) bool {
 	return false
 }
 
-// These match results of CalleeName. The first kind ignores the order of a slice, and keeps no reference to it. The
-// second returns its first argument with fewer items, or with more at the end. Any other function counts as keeping
-// an order, which errs towards a refusal.
+// These match results of CalleeName. Any other library's function may sort or search, which errs towards a refusal.
 var (
+	// ignoresOrder matches the functions that need no sorted slice, and keep no reference to it.
 	ignoresOrder = regexp.MustCompile(`^(len|cap|clear|delete|fmt\..*|(\(\*)?encoding/(json|gob)\..*|` +
 		`slices\.(Clone|Concat|Values|All|Backward|(Contains|Index|Equal|Min|Max)(Func)?))$`)
-	keepsArrival = regexp.MustCompile(`^(append|slices\.(Clip|Grow|Delete|DeleteFunc))$`)
+	// keepsOrder matches the functions that return their first argument with fewer items, or with more at the end.
+	keepsOrder = regexp.MustCompile(`^(append|slices\.(Clip|Grow|Delete|DeleteFunc))$`)
 )
 
-// argument checks what a call does with its argument of the index i.
-func (c *arrivalChecker) argument(call *ast.CallExpr, i int) bool {
+// allowsArgument checks what a call does with its i-th argument.
+func (c *insertionOrderChecker) allowsArgument(call *ast.CallExpr, i int) bool {
 	switch name := c.CalleeName(call); {
 	case ignoresOrder.MatchString(name), i == 1 && (name == "copy" || name == "append" && call.Ellipsis.IsValid()):
 		return true
-	case i == 0 && keepsArrival.MatchString(name), c.Info.Types[call.Fun].IsType():
-		return c.use(call)
+	case i == 0 && keepsOrder.MatchString(name), c.Info.Types[call.Fun].IsType():
+		return c.allowsUse(call)
 	}
 
+	// A function of the user's is checked through its parameter.
 	fn := c.Callee(call)
 	if c.FuncDecl(fn) == nil {
 		return false
 	}
 	params := fn.Origin().Signature().Params()
-	return params.Len() == len(call.Args) && c.variable(params.At(i))
+	return params.Len() == len(call.Args) && c.allowsVariable(params.At(i))
 }
 
-// stored checks the origin of a value that is assigned to the variable target.
-func (c *arrivalChecker) stored(e ast.Expr, target *types.Var) bool {
+// allowsStored checks the origin of a value e that is assigned to the variable target. The value must be empty, or
+// derive from slices that are in insertion order themselves.
+func (c *insertionOrderChecker) allowsStored(e ast.Expr, target *types.Var) bool {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.CompositeLit:
 		return len(e.Elts) == 0
 	case *ast.UnaryExpr:
-		return e.Op == token.AND && c.stored(e.X, target)
+		return e.Op == token.AND && c.allowsStored(e.X, target)
 	case *ast.CallExpr:
 		name := c.CalleeName(e)
 		if name == "make" {
 			return true
 		}
-		isDerived := keepsArrival.MatchString(name) || name == "slices.Clone" || c.Info.Types[e.Fun].IsType()
-		return isDerived && c.stored(e.Args[0], target) && (name != "append" || c.appended(e, target))
+		isDerived := keepsOrder.MatchString(name) || name == "slices.Clone" || c.Info.Types[e.Fun].IsType()
+		return isDerived && c.allowsStored(e.Args[0], target) && (name != "append" || c.allowsAppend(e, target))
 	}
 
 	// A parameter may hold a slice that its caller has sorted.
-	v := c.root(e)
-	return c.Info.Types[e].IsNil() || v != nil && (v == target || !c.isFromCaller(v) && c.variable(v))
+	v := c.rootVariable(e)
+	return c.Info.Types[e].IsNil() || v != nil && (v == target || !c.isFromCaller(v) && c.allowsVariable(v))
 }
 
-// appended checks the new items of an append. Several at once, or those of a loop, may have been sorted before.
-func (c *arrivalChecker) appended(call *ast.CallExpr, target *types.Var) bool {
+// allowsAppend checks the new items of an append. Several items at once, or the items of a loop, may have been sorted
+// before, so their origin is checked too.
+func (c *insertionOrderChecker) allowsAppend(call *ast.CallExpr, target *types.Var) bool {
 	if mayInsert(call) {
 		return false
 	}
 	if call.Ellipsis.IsValid() {
-		return c.stored(call.Args[1], target)
+		return c.allowsStored(call.Args[1], target)
 	}
 
 	for _, n := range c.Enclosing(call) {
@@ -210,10 +224,12 @@ func (c *arrivalChecker) appended(call *ast.CallExpr, target *types.Var) bool {
 		case *ast.ForStmt:
 			return false
 		case *ast.RangeStmt:
-			source := c.root(loop.X)
+			// A loop may append the items that a client has sent, or copy some items of another slice in their order.
+			source := c.rootVariable(loop.X)
 			isBatch := source != nil && source.Kind() == types.ParamVar && c.isOnlyForClients(loop)
-			isFilter := len(call.Args) == 2 && loop.Value != nil && c.root(call.Args[1]) == c.root(loop.Value)
-			return (isBatch || isFilter) && c.stored(loop.X, target)
+			isFilter := len(call.Args) == 2 && loop.Value != nil &&
+				c.rootVariable(call.Args[1]) == c.rootVariable(loop.Value)
+			return (isBatch || isFilter) && c.allowsStored(loop.X, target)
 		}
 	}
 	return true
@@ -236,13 +252,14 @@ func mayInsert(call *ast.CallExpr) bool {
 }
 
 // isFromCaller reports whether v is a receiver, or a parameter for which the program itself may pass a value.
-func (c *arrivalChecker) isFromCaller(v *types.Var) bool {
+func (c *insertionOrderChecker) isFromCaller(v *types.Var) bool {
 	isForClients := func(id *ast.Ident) bool { return c.isOnlyForClients(id) }
 	return v.Kind() == types.RecvVar || v.Kind() == types.ParamVar && !every(c.mentions(v), isForClients)
 }
 
-// isOnlyForClients reports whether n is in an update or query that the program itself does not call.
-func (c *arrivalChecker) isOnlyForClients(n ast.Node) bool {
+// isOnlyForClients reports whether n is in an update or query that the program itself does not call. Its arguments and
+// results are then copies that only clients see.
+func (c *insertionOrderChecker) isOnlyForClients(n ast.Node) bool {
 	fn := c.FuncAround(n)
 	return slices.Contains(c.Methods, fn) && len(c.References(fn)) == 0
 }

@@ -19,21 +19,25 @@ import (
 // layout do not count.
 type digester struct {
 	*Source
-	parts map[ast.Node]*part
+	// nodes caches the results of hashNode.
+	nodes map[ast.Node]*hashedNode
 	// environment is a hash of what else decides the behaviour of code: libraries, Go, and the linker's variables.
 	environment string
 }
 
-// part is a declaration or function literal.
-type part struct {
+// hashedNode describes a declaration, a function literal or another piece of syntax.
+type hashedNode struct {
+	// hash covers the node's own syntax, and not the declarations that it uses.
 	hash string
+	// uses has the user's declarations that the node names directly.
 	uses []ast.Node
 }
 
 func newDigester(s *Source) *digester {
-	d := &digester{Source: s, parts: map[ast.Node]*part{}}
+	d := &digester{Source: s, nodes: map[ast.Node]*hashedNode{}}
 
-	// The syntax does not show the contents of embedded files.
+	// The syntax does not show the contents of embedded files. So with package embed, the environment covers all
+	// compiled packages, the user's too.
 	embeds := slices.ContainsFunc(s.Users, func(p *gosource.Checked) bool {
 		return slices.ContainsFunc(p.Types.Imports(), func(i *types.Package) bool { return i.Path() == "embed" })
 	})
@@ -57,12 +61,13 @@ func shortHash(texts []string) string {
 	return fmt.Sprintf("%x", sum[:8])
 }
 
-func (d *digester) partOf(n ast.Node) *part {
-	if p := d.parts[n]; p != nil {
+// hashNode returns the hash of n's own syntax, with the declarations that n names.
+func (d *digester) hashNode(n ast.Node) *hashedNode {
+	if p := d.nodes[n]; p != nil {
 		return p
 	}
 
-	p := &part{}
+	p := &hashedNode{}
 	var tokens []string
 	ast.Inspect(n, func(n ast.Node) bool {
 		if _, isComment := n.(*ast.CommentGroup); isComment {
@@ -75,7 +80,7 @@ func (d *digester) partOf(n ast.Node) *part {
 		return true
 	})
 	p.hash = shortHash(tokens)
-	d.parts[n] = p
+	d.nodes[n] = p
 	return p
 }
 
@@ -102,8 +107,8 @@ func textOf(n ast.Node) string {
 	return ""
 }
 
-// declarationsOf returns the user's declaration of o, if any. For an interface's method, it returns all methods of that
-// name.
+// declarationsOf returns the user's declaration of o, if any. For an interface's method, it returns all the user's
+// methods of that name.
 func (d *digester) declarationsOf(o types.Object) (all []ast.Node) {
 	if fn, ok := o.(*types.Func); ok && gotypes.IsAbstract(fn) {
 		for _, method := range d.MethodsNamed(fn.Name()) {
@@ -124,11 +129,11 @@ func (d *digester) declarationsOf(o types.Object) (all []ast.Node) {
 
 // closure returns roots and the declarations that they use, directly or not.
 func (d *digester) closure(roots ...ast.Node) []ast.Node {
-	return ordered.Closure(func(n ast.Node) []ast.Node { return d.partOf(n).uses }, roots...)
+	return ordered.Closure(func(n ast.Node) []ast.Node { return d.hashNode(n).uses }, roots...)
 }
 
-// hashCode returns the hash of the functions, variables and constants in the closure of n. It leaves out types, which
-// an upgrade converts, and libraries, which it cannot judge.
+// hashCode returns the hash of n and of the functions, variables and constants that it uses, directly or not. It leaves
+// out types, which an upgrade converts, and libraries, which an upgrade cannot judge.
 func (d *digester) hashCode(n ast.Node) string {
 	isType := func(n ast.Node) bool { _, ok := n.(*ast.TypeSpec); return ok }
 	return d.hash(slices.DeleteFunc(d.closure(n), isType), "")
@@ -137,10 +142,11 @@ func (d *digester) hashCode(n ast.Node) string {
 // hashInitializer returns a hash that is equal for two versions only if nodes compute the same values in both.
 func (d *digester) hashInitializer(nodes []ast.Node) string { return d.hash(nodes, d.environment) }
 
+// hash combines context with the hashes of nodes, regardless of their order.
 func (d *digester) hash(nodes []ast.Node, context string) string {
 	hashes := []string{context}
 	for _, n := range nodes {
-		hashes = append(hashes, d.partOf(n).hash)
+		hashes = append(hashes, d.hashNode(n).hash)
 	}
 	slices.Sort(hashes)
 	return shortHash(hashes)
@@ -156,7 +162,8 @@ func (d *digester) initializers(constructor *types.Func) []ast.Node {
 	return slices.Concat(d.declarationsOf(constructor), d.Initializers())
 }
 
-// functionValues returns the user's functions that a field can hold, as state.Config.Functions does.
+// functionValues returns state.Config.Functions: the user's functions that are used as values, and that a field can
+// therefore hold. At run time, a function value shows its file and line, by which the upgrade finds its hash.
 func (d *digester) functionValues() map[string][]state.Function {
 	byFile := map[string][]state.Function{}
 	for value := range gosource.Nodes[ast.Expr](d.Files...) {
@@ -173,8 +180,8 @@ func (d *digester) functionValues() map[string][]state.Function {
 	return byFile
 }
 
-// wrappedValues returns the function values for which the compiler generates a closure, as state.Config.Instances and
-// state.Config.Methods do.
+// wrappedValues returns state.Config.Instances and state.Config.Methods: the hashes of the generic functions and of the
+// methods that are used as values. The compiler wraps those in closures of its own, which functionValues does not list.
 func (d *digester) wrappedValues() (instances map[string][]state.Function, methods map[string]string) {
 	instances, methods = map[string][]state.Function{}, map[string]string{}
 	for id := range gosource.Nodes[*ast.Ident](d.Files...) {
@@ -186,15 +193,17 @@ func (d *digester) wrappedValues() (instances map[string][]state.Function, metho
 		switch signature := fn.Signature(); {
 		case signature.TypeParams().Len()+signature.RecvTypeParams().Len() > 0:
 			name, line := d.fileName(id.Pos()), d.Fset.Position(id.Pos()).Line
-			instances[name] = append(instances[name], state.Function{FirstLine: line, LastLine: line, Hash: d.hashOf(fn)})
+			instances[name] = append(instances[name],
+				state.Function{FirstLine: line, LastLine: line, Hash: d.hashFunction(fn)})
 		case signature.Recv() != nil && !gotypes.IsAbstract(fn):
-			methods[runtimeName(fn)] = d.hashOf(fn)
+			methods[runtimeName(fn)] = d.hashFunction(fn)
 		}
 	}
 	return instances, methods
 }
 
-// fileName returns the runtime's name of the file at pos. It returns "" for an adapter and for the output of protoc.
+// fileName returns the name that package runtime reports for the file at pos. It returns "" for a generated adapter and
+// for the output of protoc.
 func (s *Source) fileName(pos token.Pos) string {
 	p, file := s.PackageAt(pos), s.FileAt(pos)
 	if i := slices.Index(p.ListedFiles(), file); i >= 0 && !gosource.IsProtobuf(file) {
@@ -203,8 +212,8 @@ func (s *Source) fileName(pos token.Pos) string {
 	return ""
 }
 
-// hashOf is like hashCode. A library's function has only its name.
-func (d *digester) hashOf(fn *types.Func) string {
+// hashFunction returns the hashCode of a function of the user's. For a library's function, it returns the full name.
+func (d *digester) hashFunction(fn *types.Func) string {
 	if decl := d.Declaration(fn); decl != nil {
 		return d.hashCode(decl)
 	}
@@ -212,7 +221,7 @@ func (d *digester) hashOf(fn *types.Func) string {
 }
 
 // isFunctionValue reports whether n is a function literal or the name of a function, and is not called in place. The f
-// of f[T]() counts as a value, and saved states have its hash.
+// of f[T]() counts as a value. That must not change, since saved states hold its hash.
 func (s *Source) isFunctionValue(n ast.Node) bool {
 	_, isLiteral := n.(*ast.FuncLit)
 	if id, _ := n.(*ast.Ident); !isLiteral && s.FuncOf(id) == nil {

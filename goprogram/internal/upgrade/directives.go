@@ -12,14 +12,21 @@ import (
 type Directives struct {
 	source *Source
 
-	dropped    []string            // what an upgrade may discard, as TYPE.FIELD or PACKAGE.VARIABLE
-	droppedIn  map[string][]string // likewise, but only in the package with this path
-	dropLines  []string            // both, as they are written, without those that apply to one version only
-	versions   []versionDirective
+	// dropped has the names that an upgrade may discard in any package, as TYPE.FIELD or PACKAGE.VARIABLE.
+	dropped []string
+	// droppedIn has the names that apply to one package only, by that package's path.
+	droppedIn map[string][]string
+	// dropLines has all dropped names as they are written, sorted. It omits names such as Job.note.values@4, which
+	// apply to one version only.
+	dropLines []string
+	// versions has the version directives of all the user's packages.
+	versions []versionDirective
+	// migrations has the migrations of all the user's packages. After Resolve, it has only the program's own.
 	migrations []Migration
 
-	// Resolve sets these.
-	state   types.Type
+	// state is the type that New returns. Resolve sets it.
+	state types.Type
+	// version is the version that Resolve has chosen.
 	version programVersion
 }
 
@@ -28,8 +35,8 @@ func NewDirectives(s *Source) *Directives {
 	return &Directives{source: s, droppedIn: map[string][]string{}}
 }
 
-// Resolve chooses the version and the migrations of the program whose New returns stateType, and refuses those that
-// cannot work.
+// Resolve chooses the version and the migrations of the program whose New returns stateType, and refuses the directives
+// that cannot work.
 func (d *Directives) Resolve(stateType types.Type) {
 	d.state = stateType
 	d.omitOtherMigrations()

@@ -10,7 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/state"
 )
 
-// ReadDrop reads the names after a //lockstep:drop.
+// ReadDrop reads the names after a //lockstep:drop, each of which accepts a loss in an upgrade. For example,
+// "Locks.leases" discards a field, "locks.seen" resets a package variable, and "locks.New" ends a function's
+// goroutines.
 func (d *Directives) ReadDrop(pos token.Pos, names []string) {
 	s := d.source
 	if len(names) == 0 || !strings.Contains(names[0], ".") {
@@ -27,7 +29,8 @@ func (d *Directives) ReadDrop(pos token.Pos, names []string) {
 			d.dropped = append(d.dropped, name)
 		}
 
-		// PATH.TYPE.FIELD names a field of any package. A method's goroutines have a name of the same form.
+		// PATH.TYPE.FIELD names a field of any package. PATH.TYPE.METHOD, for a method's goroutines, looks the same, so
+		// the name is also kept whole above.
 		for _, l := range s.All {
 			field, ok := strings.CutPrefix(name, l.ImportPath+".")
 			if ok && strings.Contains(field, ".") && !strings.HasSuffix(field, ".*") {
@@ -37,12 +40,13 @@ func (d *Directives) ReadDrop(pos token.Pos, names []string) {
 	}
 }
 
-// dropScope returns the path of the only package that a name in a directive of p applies to, or "" if p does not
-// declare it.
+// dropScope returns the path of the only package to which a name in a directive of the package p applies. It returns ""
+// if p does not declare the name, which then applies to all packages.
 func (s *Source) dropScope(p *gosource.Checked, name string) string {
 	first, rest, _ := strings.Cut(name, ".")
 
-	// Each program calls its own variables and functions PACKAGE.NAME, and two packages may have the same name.
+	// A program's own variables and functions are written PACKAGE.NAME. If p is an imported package with the same name
+	// as the program's, its directive must not apply to the program.
 	if p != s.Root && first == s.Root.Name {
 		object, _, _ := strings.Cut(rest, ".")
 		if p.Name == first && (object == "*" || p.Types.Scope().Lookup(object) != nil) {

@@ -10,9 +10,13 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// checkAssertions warns of the types that the program seems to take out of its state's interfaces, and that are not
-// among DeclaredTypes, which the module lists. An assertion on a variable does not count: that is usually a parameter,
-// as in a heap's Push.
+// To load a value in an interface, the new version must find the value's dynamic type by its saved name. This file
+// warns of the types that it could not find, and describes aliases, package names and durations, which reflection does
+// not show.
+
+// checkAssertions warns of the types that the state's interfaces seem to hold, and that an upgrade cannot load, such as
+// a type that a function declares. The module lists only the DeclaredTypes. A type assertion is the evidence, unless
+// its operand is a variable: that is usually a parameter, as in a heap's Push.
 func (s *Source) checkAssertions() {
 	var listed []*types.TypeName
 	for _, p := range s.Users {
@@ -31,7 +35,7 @@ func (s *Source) checkAssertions() {
 		t, ok := gotypes.WithoutPointer(s.Info.TypeOf(a.Type)).(*types.Named)
 		_, isPointer := types.Unalias(s.Info.TypeOf(a.Type)).(*types.Pointer)
 		if ok && isPointer && t.TypeArgs().Len() > 0 && t.Obj().Parent() == t.Obj().Pkg().Scope() {
-			continue // an upgrade finds it among the module's types
+			continue // an upgrade finds a pointer to a package-level generic type among the module's types
 		}
 		if ok && !isVariable && s.Owns(t.Obj().Pkg()) && !types.IsInterface(t) && !slices.Contains(listed, t.Obj()) {
 			s.warn(a.Pos(), "an upgrade fails while an interface of the state holds the type %s: declare it or, if it "+
@@ -40,7 +44,8 @@ func (s *Source) checkAssertions() {
 	}
 }
 
-// aliases returns state.Config.Aliases: those of the user's packages, and of the libraries that they import.
+// aliases returns state.Config.Aliases: the type aliases of the user's packages, and of the libraries that they import.
+// An alias under a type's old name lets an upgrade load the values that were saved with that name.
 func (s *Source) aliases() map[string]string {
 	aliases := map[string]string{}
 	for _, user := range s.Users {
@@ -96,11 +101,12 @@ func (s *Source) packageNames() map[string]string {
 	return names
 }
 
-// durationTypes returns state.Config.Durations. A type does not show what it was defined as, but its declaration does.
+// durationTypes returns state.Config.Durations: the user's types that are defined as a time.Duration, directly or
+// through another such type. Only the declaration shows that, since the underlying type is int64.
 func (s *Source) durationTypes() (names []string) {
 	durations := map[types.Type]bool{}
-	for grown := true; grown; {
-		grown = false
+	for changed := true; changed; {
+		changed = false
 		for _, n := range s.Declared() {
 			spec, isType := s.Declaration(n).(*ast.TypeSpec)
 			if !isType || durations[n.Type()] {
@@ -110,7 +116,7 @@ func (s *Source) durationTypes() (names []string) {
 			if durations[base] || gotypes.IsNamed(base, "time", "Duration") {
 				durations[n.Type()] = true
 				names = append(names, n.Pkg().Name()+"."+n.Name())
-				grown = true
+				changed = true
 			}
 		}
 	}

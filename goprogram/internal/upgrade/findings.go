@@ -9,10 +9,11 @@ import (
 
 // Findings tell a module how to notice that an upgrade would lose data, or change its meaning.
 type Findings struct {
-	// Config has the fields that follow from the source alone, except Packages. The module adds its values and types
-	// to it at run time.
+	// Config has the settings that follow from the source alone, except Packages. The module adds its values and types
+	// at run time.
 	Config state.Config
-	// Hazards are losses that memory does not show. Each fails every upgrade until the next version accepts it.
+	// Hazards are losses that only the source shows, and not the memory. Each fails every upgrade until the next
+	// version accepts it.
 	Hazards []state.Loss
 	// Migrations has the program's own migrations, in the order of the source.
 	Migrations []Migration
@@ -20,9 +21,10 @@ type Findings struct {
 	NamedFunctions []NamedFunction
 	// HasInterfaces is set if the state may hold an interface. An upgrade then needs a list of the user's types.
 	HasInterfaces bool
-	// Retention is for readers outside the module, which compare it with another version's.
+	// Retention lists the fields and variables that an upgrade keeps. Readers outside the module compare it with
+	// another version's.
 	Retention metadata.Retention
-	// Renames is for them too. It has each former name in a tag of the user's.
+	// Renames has each former name in the tags of the user's fields. It is also for readers outside the module.
 	Renames []metadata.Rename
 
 	// Variables has the user's package variables that are in use.
@@ -34,13 +36,16 @@ type Findings struct {
 	Imported []Variable
 }
 
-// Variable is a package variable that an upgrade watches.
+// Variable is a package variable that the module knows of. Unless it is ignored, an upgrade fails if its data has
+// changed.
 type Variable struct {
 	Var *types.Var
-	// The other fields are as in state.Variable.
-	Name       string
+	// Name is PACKAGE.NAME, by which the next version finds the variable.
+	Name string
+	// Definition is a hash of the source code that initializes the variable.
 	Definition string
-	Ignored    bool
+	// Ignored is set if resetting the variable loses nothing.
+	Ignored bool
 }
 
 // Symbol returns the linker's name of the variable.

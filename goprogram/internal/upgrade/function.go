@@ -10,21 +10,26 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// NamedFunction is a top-level function, an instance of one or a method expression that the program uses as a value.
-// An upgrade saves it by its name.
+// NamedFunction is a function that the program uses as a value, and that captures no variables: a top-level function,
+// an instance such as cmp.Less[int], or a method expression such as Job.Before. An upgrade saves such a value by its
+// name.
 type NamedFunction struct {
-	// Name and Hash are as in state.NamedFunction.
-	Name, Hash string
-	// User is a package that uses it, and so can name it.
+	// Name is the name by which the next version finds the function.
+	Name string
+	// Hash covers the function's source code, and the declarations that it uses.
+	Hash string
+	// User is a package that uses the function, so generated code in that package can name it.
 	User *types.Package
 
 	function *types.Func
-	// receiver is set for a method expression, and typeArguments for an instance.
-	receiver      types.Type
+	// receiver is the type in a method expression, and otherwise nil.
+	receiver types.Type
+	// typeArguments has the type arguments of an instance, and is otherwise nil.
 	typeArguments []types.Type
 }
 
-// Source returns the function as Go source. qualifier gives the name of each package, or "" for that of the source.
+// Source returns the function as a Go expression. qualifier returns the name of each package, or "" for the package in
+// which the expression will stand.
 func (f NamedFunction) Source(qualifier types.Qualifier) string {
 	if f.receiver != nil {
 		return "(" + types.TypeString(f.receiver, qualifier) + ")." + f.function.Name()
@@ -45,15 +50,15 @@ func (f NamedFunction) Source(qualifier types.Qualifier) string {
 	return text + "[" + strings.Join(arguments, ",") + "]"
 }
 
-// namedFunctions returns the named functions in the code that the program reaches. Listing any other would make the
-// linker keep it.
+// namedFunctions returns the named functions in the code that initialization, methods and migrations can reach. Listing
+// an unreachable function would keep the linker from removing it.
 func (a *Analysis) namedFunctions(d *digester) (all []NamedFunction) {
 	seen := map[string]bool{}
-	reached := d.closure(slices.Concat(d.initializers(a.New), d.laterRoots(a.Program))...)
+	reached := d.closure(slices.Concat(d.initializers(a.New), d.postInitRoots(a.Program))...)
 	for id := range gosource.Nodes[*ast.Ident](reached...) {
 		if f, ok := a.namedFunction(id); ok && !seen[f.Name] {
 			seen[f.Name] = true
-			f.Hash = d.hashOf(f.function.Origin())
+			f.Hash = d.hashFunction(f.function.Origin())
 			all = append(all, f)
 		}
 	}
@@ -68,6 +73,7 @@ func (s *Source) namedFunction(id *ast.Ident) (f NamedFunction, ok bool) {
 	f = NamedFunction{User: s.PackageAt(id.Pos()).Types, function: s.FuncOf(id),
 		typeArguments: slices.Collect(s.Info.Instances[id].TypeArgs.Types())}
 
+	// Generated code in the package f.User must be able to write the function, and each type in it.
 	parts := f.typeArguments
 	if f.function.Signature().Recv() != nil {
 		selector, _ := s.Parent(id).(*ast.SelectorExpr)
@@ -85,7 +91,8 @@ func (s *Source) namedFunction(id *ast.Ident) (f NamedFunction, ok bool) {
 		return f, false
 	}
 
-	// The program's own package has no path, which differs between versions that lie in different directories.
+	// The name omits the path of the program's own package, which differs between versions that lie in different
+	// directories.
 	f.Name = f.Source(func(p *types.Package) string {
 		if p == s.Root.Types {
 			return ""

@@ -7,8 +7,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 )
 
-// checkLibraryGoroutines warns of the goroutines of libraries that wake up by a timer. An upgrade fails once such a
-// goroutine has run, since it cannot see the goroutine's variables.
+// checkLibraryGoroutines warns where the user's code starts a library's goroutine that a timer wakes up, as "go
+// cache.Start()" does. An upgrade fails once such a goroutine has run, since it cannot see the goroutine's variables.
 func (a *Analysis) checkLibraryGoroutines(libraries []*parsedLibrary) {
 	declarationOf := func(call *ast.CallExpr) (*parsedLibrary, *ast.FuncDecl) {
 		fn := a.Callee(call)
@@ -27,6 +27,7 @@ func (a *Analysis) checkLibraryGoroutines(libraries []*parsedLibrary) {
 		}
 	}
 
+	// //lockstep:drop names the function with the go statement, which is either the user's or the library's.
 	for _, user := range a.Functions() {
 		if a.IsGenerated(user.Pos()) {
 			continue
@@ -80,7 +81,8 @@ func (l *parsedLibrary) startsTimedGoroutine(fn *ast.FuncDecl) bool {
 	})
 }
 
-// usesTimer goes by spelling alone, since the bodies of libraries' functions are not type-checked.
+// usesTimer reports whether code creates a ticker or a timer. It goes by spelling alone, since the bodies of libraries'
+// functions are not type-checked.
 func usesTimer(code ast.Node) bool {
 	for selector := range gosource.Nodes[*ast.SelectorExpr](code) {
 		pkg, _ := selector.X.(*ast.Ident)

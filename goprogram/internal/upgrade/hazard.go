@@ -16,17 +16,19 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
 )
 
-// A hazard is a way in which the state may depend on something that an upgrade changes, and that memory does not show.
-// The source shows it, so the module refuses every upgrade until the next version accepts the loss.
+// A hazard is a dependence of the state on something that an upgrade changes, and that the saved values do not show. An
+// example is an object's address that the program has stored as a number. Only the source shows a hazard, so the module
+// refuses every upgrade until the next version accepts the loss.
 
 var (
 	// takesAddress matches the functions that return an address as a number.
 	takesAddress = regexp.MustCompile(`^\(reflect\.Value\)\.(Pointer|UnsafeAddr)$`)
-	// formatsText matches the functions whose text the program may keep. That errs towards a hazard for a text
-	// that is only logged.
+	// formatsText matches the functions that return formatted text, which the program may keep. That errs towards a
+	// hazard if the text is only logged.
 	formatsText = regexp.MustCompile(`^fmt\.(Sprint|Append)`)
-	// changesUnwatched matches the functions that store data in variables that an upgrade does not watch. No source
-	// shows them, so one that this list lacks is reset in silence.
+	// changesUnwatched matches the functions that store data in variables which an upgrade does not watch, mostly in
+	// the standard library. The analysis does not read their source, so a setter that this list lacks is undone without
+	// a warning.
 	changesUnwatched = regexp.MustCompile(`^((log|log/slog|runtime/debug)\.Set|` +
 		`github\.com/google/uuid\.Set(Node|Clock)|expvar\.(New|Publish|Get)|mime\.AddExtensionType|` +
 		`flag\.(Set$|Var|Func|Text|Bool|U?[Ii]nt|Float|String|Duration))`)
@@ -34,8 +36,9 @@ var (
 
 func (a *Analysis) addHazard(l state.Loss) { a.found.Hazards = ordered.Add(a.found.Hazards, l) }
 
-// findHazards finds the hazards in a function of the user's. later reports whether it may run after initialization.
-func (c *variableChecker) findHazards(fn *ast.FuncDecl, later bool) {
+// findHazards finds the hazards in a function of the user's. isPostInit says that the function may run after
+// initialization. Only then is a changed variable a hazard, since an upgrade repeats initialization.
+func (c *variableChecker) findHazards(fn *ast.FuncDecl, isPostInit bool) {
 	name := c.functionName(fn)
 	add := func(at token.Pos, text string) {
 		if !c.drops(name) {
@@ -48,19 +51,22 @@ func (c *variableChecker) findHazards(fn *ast.FuncDecl, later bool) {
 	for call := range gosource.Nodes[*ast.CallExpr](fn) {
 		if c.revealsAddress(call) {
 			add(call.Pos(), "turns an address into data, and an upgrade moves all objects")
-		} else if callee := c.CalleeName(call); later && changesUnwatched.MatchString(callee) {
+		} else if callee := c.CalleeName(call); isPostInit && changesUnwatched.MatchString(callee) {
 			add(call.Pos(), "calls "+callee+", whose data an upgrade resets")
 		}
 	}
 
-	// A hazard refuses every upgrade, so only an assignment that the source shows is one.
+	// The standard library's variables are not watched. A hazard refuses every upgrade, so only a certain, direct
+	// assignment to such a variable counts.
 	for _, site := range c.changesIn(effects.Changes, effects.Yes, fn) {
-		if later && !site.InCall && c.IsStandard(site.Variable.Pkg().Path()) {
+		if isPostInit && !site.InCall && c.IsStandard(site.Variable.Pkg().Path()) {
 			add(site.Pos, "changes "+c.variableName(site.Variable)+", which an upgrade resets")
 		}
 	}
 }
 
+// revealsAddress reports whether a call turns an address into data: a conversion of an unsafe.Pointer to uintptr, a
+// method of reflect.Value that returns an address, or a function of package fmt that formats one.
 func (s *Source) revealsAddress(call *ast.CallExpr) bool {
 	isBasic := func(e ast.Expr, kind types.BasicKind) bool {
 		basic, ok := s.Info.TypeOf(e).Underlying().(*types.Basic)
@@ -71,7 +77,7 @@ func (s *Source) revealsAddress(call *ast.CallExpr) bool {
 	}
 
 	printsAddress := func(arg ast.Expr) bool {
-		// Package fmt follows only pointers to compound values, unless a method formats the value.
+		// Package fmt prints the address of a pointer to a basic value, unless a method formats it.
 		if p, ok := s.Info.TypeOf(arg).Underlying().(*types.Pointer); ok {
 			return gotypes.Is[*types.Basic](p.Elem()) && types.NewMethodSet(p).Len() == 0
 		}

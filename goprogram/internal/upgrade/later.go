@@ -9,28 +9,31 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// laterValues describes the values that calls and migrations make. Unlike those of New, an upgrade cannot make them
-// again. A copy of one of New's, such as the clone of a tree, is as good as the original.
-type laterValues struct {
+// postInitValues describes the values that methods and migrations may create. state.go needs it to judge a field that
+// cannot be saved, such as a function. If New has created the value, an upgrade takes it from the new version's New. If
+// a method has, the upgrade cannot create it again. A copy of a value from New, such as the clone of a tree, is as good
+// as the original.
+type postInitValues struct {
 	*Source
-	// assigned has the fields that get a value other than nil or a package variable.
+	// assigned has the fields that are given a value other than nil or a package variable.
 	assigned map[*types.Var]bool
-	// functions has the types of the function values, except those that are only passed to a library, and those that
-	// are saved by their names.
+	// functions has the types of the function values that are created. It omits the functions that are only passed to a
+	// library, and the functions that are saved by their names.
 	functions []*types.Signature
 	// constructions has the calls of libraries' functions, once for each result of a named type.
 	constructions []construction
 }
 
-// construction is a call of a library's function that returns a value of a named type, or a pointer to one.
+// construction is a call of a library's function that returns a value of a named type, or a pointer to one, such as
+// btree.NewG(32, less).
 type construction struct {
 	result *types.Named
-	// given has the types of the named functions among the arguments.
-	given []types.Type
+	// namedArguments has the types of the arguments that are functions which an upgrade can save by their names.
+	namedArguments []types.Type
 }
 
-// laterRoots returns the declarations of the methods and migrations.
-func (d *digester) laterRoots(p Program) (roots []ast.Node) {
+// postInitRoots returns the declarations of the methods and migrations.
+func (d *digester) postInitRoots(p Program) (roots []ast.Node) {
 	for _, method := range p.Methods {
 		roots = append(roots, d.declarationsOf(method)...)
 	}
@@ -40,9 +43,10 @@ func (d *digester) laterRoots(p Program) (roots []ast.Node) {
 	return roots
 }
 
-func (d *digester) findLaterValues(p Program) *laterValues {
-	v := &laterValues{Source: d.Source, assigned: map[*types.Var]bool{}}
-	for _, decl := range d.closure(d.laterRoots(p)...) {
+// findPostInitValues analyzes all functions that the program's methods and migrations can reach.
+func (d *digester) findPostInitValues(p Program) *postInitValues {
+	v := &postInitValues{Source: d.Source, assigned: map[*types.Var]bool{}}
+	for _, decl := range d.closure(d.postInitRoots(p)...) {
 		if _, isFunction := decl.(*ast.FuncDecl); isFunction {
 			v.add(decl)
 		}
@@ -50,7 +54,10 @@ func (d *digester) findLaterValues(p Program) *laterValues {
 	return v
 }
 
-func (v *laterValues) add(function ast.Node) {
+// add notes the values that a function creates.
+func (v *postInitValues) add(function ast.Node) {
+	// passed has the functions that are only called, or passed to a library. Preorder visits a call before its
+	// operands.
 	passed := map[ast.Node]bool{}
 	for n := range ast.Preorder(function) {
 		switch n := n.(type) {
@@ -84,34 +91,34 @@ func (v *laterValues) add(function ast.Node) {
 	}
 }
 
-func (v *laterValues) assign(name *ast.Ident, value ast.Expr) {
+func (v *postInitValues) assign(name *ast.Ident, value ast.Expr) {
 	field, isField := v.Info.Uses[name].(*types.Var)
-	if isField && !v.isKept(value) {
+	if isField && !v.isNilOrGlobal(value) {
 		v.assigned[field.Origin()] = true
 	}
 }
 
-// addLiteral notes the fields of a struct literal that are interfaces. The others are judged by their types.
-func (v *laterValues) addLiteral(literal *ast.CompositeLit) {
+// addLiteral notes the fields of interface type that a struct literal sets. Other fields are judged by their types.
+func (v *postInitValues) addLiteral(literal *ast.CompositeLit) {
 	for field, value := range v.FieldValues(literal) {
-		if types.IsInterface(field.Type()) && !v.isKept(value) {
+		if types.IsInterface(field.Type()) && !v.isNilOrGlobal(value) {
 			v.assigned[field.Origin()] = true
 		}
 	}
 }
 
-// isKept reports whether e is nil or a package variable, whose value an upgrade finds again.
-func (v *laterValues) isKept(e ast.Expr) bool {
+// isNilOrGlobal reports whether e is nil or a package variable, whose value an upgrade finds again in the new version.
+func (v *postInitValues) isNilOrGlobal(e ast.Expr) bool {
 	if _, isIndexed := ast.Unparen(e).(*ast.IndexExpr); isIndexed {
 		return false
 	}
 	return v.Info.Types[e].IsNil() || gotypes.IsPackageVariable(v.Info.Uses[gosource.NameOf(e)])
 }
 
-// addResults notes the results of a call of a library's function. A method usually returns a copy or a part of its
-// receiver.
-func (v *laterValues) addResults(fn *types.Func, call *ast.CallExpr) {
-	called, isFunction := v.Info.TypeOf(call.Fun).(*types.Signature) // it has the type arguments
+// addResults notes the results of a call of a library's function. It ignores methods, which usually return a copy or a
+// part of their receiver.
+func (v *postInitValues) addResults(fn *types.Func, call *ast.CallExpr) {
+	called, isFunction := v.Info.TypeOf(call.Fun).(*types.Signature) // unlike fn, it is instantiated
 	if fn.Signature().Recv() != nil || !isFunction {
 		return
 	}
@@ -119,13 +126,14 @@ func (v *laterValues) addResults(fn *types.Func, call *ast.CallExpr) {
 		if signature, ok := result.Type().Underlying().(*types.Signature); ok {
 			v.functions = append(v.functions, signature)
 		} else if named, ok := gotypes.WithoutPointer(result.Type()).(*types.Named); ok {
-			v.constructions = append(v.constructions, construction{result: named, given: v.namedArguments(call)})
+			v.constructions = append(v.constructions,
+				construction{result: named, namedArguments: v.namedArguments(call)})
 		}
 	}
 }
 
 // constructionsOf returns the calls that may return a t. A call in generic code may return any instance.
-func (v *laterValues) constructionsOf(t *types.Named) (calls []construction) {
+func (v *postInitValues) constructionsOf(t *types.Named) (calls []construction) {
 	for _, c := range v.constructions {
 		if types.Identical(c.result, t) || (c.result.Obj() == t.Obj() && gotypes.IsGeneric(c.result)) {
 			calls = append(calls, c)
@@ -134,16 +142,16 @@ func (v *laterValues) constructionsOf(t *types.Named) (calls []construction) {
 	return calls
 }
 
-// givesNamed reports whether each of the calls passes a named function of the type t. There must be a call.
-func givesNamed(calls []construction, t *types.Signature) bool {
-	isSame := func(given types.Type) bool { return types.Identical(given, t) }
+// allPassNamed reports whether there are calls, and each of them passes a named function of the type t.
+func allPassNamed(calls []construction, t *types.Signature) bool {
+	isSame := func(argument types.Type) bool { return types.Identical(argument, t) }
 	return calls != nil && !slices.ContainsFunc(calls, func(c construction) bool {
-		return !slices.ContainsFunc(c.given, isSame)
+		return !slices.ContainsFunc(c.namedArguments, isSame)
 	})
 }
 
-// makes reports whether one of the function values may have the type t.
-func (v *laterValues) makes(t *types.Signature) bool {
+// mayCreate reports whether a method or migration may create a function value of the type t.
+func (v *postInitValues) mayCreate(t *types.Signature) bool {
 	return slices.ContainsFunc(v.functions, func(made *types.Signature) bool {
 		sameCounts := made.Params().Len() == t.Params().Len() && made.Results().Len() == t.Results().Len()
 		return types.Identical(made, t) || (sameCounts && hasTypeParameter(made))

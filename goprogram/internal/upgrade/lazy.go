@@ -11,16 +11,18 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
 )
 
-// lazyVariables returns the package variables that are initialized on their first use, with a value that does not
-// depend on when that is, and that all other code only reads. Resetting them loses nothing.
-func (r *variableChecker) lazyVariables(d *digester, uses unsureUses) map[types.Object]bool {
+// lazyVariables returns the package variables that an upgrade may reset without loss, such as a table that a sync.Once
+// fills. Such a variable is initialized on its first use, with a value that does not depend on when that is, and all
+// other code only reads it. The result maps other variables to false, or omits them.
+func (r *variableChecker) lazyVariables(d *digester, writes possibleWrites) map[types.Object]bool {
+	// code collects the deterministic calls of Once.Do. A Once with any other call is in varying, and stays watched.
 	var code []ast.Node
-	lazy, eager := map[types.Object]bool{}, map[types.Object]bool{}
+	lazy, varying := map[types.Object]bool{}, map[types.Object]bool{}
 	for _, call := range r.onceCalls {
 		id, whole := r.VariableOf(call.Fun.(*ast.SelectorExpr).X)
 		once := r.Info.Uses[id]
-		if !r.isRepeatable(d, uses, call) {
-			eager[once] = true
+		if !r.isDeterministic(d, writes, call) {
+			varying[once] = true
 			continue
 		}
 		code = append(code, call)
@@ -28,38 +30,43 @@ func (r *variableChecker) lazyVariables(d *digester, uses unsureUses) map[types.
 	}
 	code = r.withCallees(code)
 
-	// An unknown call is taken to fill a variable only if its declaration computes nothing. One that this overlooks stays
-	// watched, which errs towards a refusal.
+	// A variable that this code changes is lazy unless other code changes it too. If the change is uncertain, as in a
+	// library's call, the variable counts as filled only if its declaration computes nothing. An overlooked variable
+	// stays watched, which errs towards a refusal.
 	for _, site := range r.changesIn(effects.Changes, effects.Unlikely, code...) {
-		if spec, ok := r.Declaration(site.Variable).(*ast.ValueSpec); site.Answer >= effects.Likely || ok && isLiteral(spec) {
-			lazy[site.Variable] = !uses.mayChangeOutside(site.Variable, code)
+		spec, isVariable := r.Declaration(site.Variable).(*ast.ValueSpec)
+		if site.Answer >= effects.Likely || (isVariable && hasNoCall(spec)) {
+			lazy[site.Variable] = !writes.mayChangeOutside(site.Variable, code)
 		}
 	}
-	for once := range eager {
+	for once := range varying {
 		delete(lazy, once)
 	}
 
+	// A variable that holds the result of sync.OnceValue is lazy in itself.
 	for _, o := range r.Declared() {
 		v, _ := o.(*types.Var)
-		if call := r.onceValueOf(v); call != nil && !uses.mayChangeOutside(v, nil) && r.isRepeatable(d, uses, call) {
+		call := r.onceValueOf(v)
+		if call != nil && !writes.mayChangeOutside(v, nil) && r.isDeterministic(d, writes, call) {
 			lazy[v] = true
 		}
 	}
 	return lazy
 }
 
-// isLiteral reports whether a variable's declaration computes nothing: it has no value, or a literal.
-func isLiteral(spec *ast.ValueSpec) bool {
+// hasNoCall reports whether a variable's declaration computes nothing: it has no value, or a value without a call.
+func hasNoCall(spec *ast.ValueSpec) bool {
 	for range gosource.Nodes[*ast.CallExpr](spec) {
 		return false
 	}
 	return true
 }
 
-// withCallees returns code and the functions that it calls, except those that other code may call after initialization.
+// withCallees returns code and the functions that it calls, except the functions that other code may call after
+// initialization.
 func (r *variableChecker) withCallees(code []ast.Node) []ast.Node {
-	runsLater := func(decl ast.Node) bool { return slices.Contains(r.later, decl) }
-	callees := func(n ast.Node) []ast.Node { return slices.DeleteFunc(r.FunctionsNamedIn(n), runsLater) }
+	isPostInit := func(decl ast.Node) bool { return slices.Contains(r.postInit, decl) }
+	callees := func(n ast.Node) []ast.Node { return slices.DeleteFunc(r.FunctionsNamedIn(n), isPostInit) }
 	return ordered.Closure(callees, code...)
 }
 
@@ -81,18 +88,19 @@ func (r *variableChecker) onceValueOf(v *types.Var) *ast.CallExpr {
 	return call
 }
 
-// isRepeatable reports whether the function that a call passes to package sync computes the same whenever it runs: it
-// cannot reach the state, and uses neither the clock nor randomness.
+// isDeterministic reports whether the function that a call passes to package sync computes the same value whenever it
+// runs: it cannot reach the state, and uses neither the clock nor randomness.
 //
-// If that is unknown for a library's function, it is repeatable, with a warning. Most libraries import time or a source
-// of randomness somewhere, so a refusal would hit many tables that are harmless.
-func (r *variableChecker) isRepeatable(d *digester, uses unsureUses, call *ast.CallExpr) bool {
+// If that is unknown for a library's function, the function counts as deterministic, with a warning. Most libraries
+// import time or a source of randomness somewhere, so a refusal would hit many tables that are harmless.
+func (r *variableChecker) isDeterministic(d *digester, writes possibleWrites, call *ast.CallExpr) bool {
+	// The state may be reached through a captured variable, or through a variable that New changes.
 	constructor, code := d.closure(d.declarationsOf(r.New)...), d.closure(call.Args[0])
 	for _, n := range code {
 		for _, o := range r.Uses(n) {
 			v, ok := o.(*types.Var)
 			isCaptured := ok && isLocal(v) && !gosource.Has(n, v.Pos())
-			if isCaptured || ok && !effects.IsImmutable(v.Type()) && uses.mayChangeIn(v, constructor) {
+			if isCaptured || ok && !effects.IsImmutable(v.Type()) && writes.mayChangeIn(v, constructor) {
 				return false
 			}
 		}

@@ -20,29 +20,38 @@ import (
 )
 
 // An upgrade resets the package variables of libraries too, and a library's objects may depend on them. So they are
-// watched like the user's. The go command refuses an overlay for the module cache, so the main package finds them by
-// their symbols instead.
+// watched like the user's: the upgrade fails if their data has changed. This file lists them. The go command refuses an
+// overlay for the module cache, so no code can be added to a library, and the main package finds the variables by their
+// linker symbols.
 
 // runtimeHash matches a reference to a hash function of the runtime, whose key is new in each instance.
 var runtimeHash = regexp.MustCompile(`(?m)^//go:linkname \S+ runtime\.\w*[hH]ash`)
 
-// parsedLibrary is a package of another module, parsed.
+// parsedLibrary is a package of another module, with its syntax but without types.
 type parsedLibrary struct {
 	*gosource.Listed
 	files []*ast.File
-	uses  nameUses
+	// uses has the names that the library's own code mentions and writes.
+	uses nameUses
 }
 
-// nameUses has the names that functions mention, and those that they may write to. It goes by spelling alone, since
-// libraries are parsed without types, which package effects needs. A local of the same name errs towards watching.
-type nameUses struct{ mentioned, written map[string]bool }
+// nameUses approximates which variables some code reads and writes. It goes by spelling alone, since libraries are
+// parsed without the types that package effects needs. A local variable of the same name errs towards watching.
+type nameUses struct {
+	// mentioned has all identifiers in functions, and in the initializers that may keep a variable's address.
+	mentioned map[string]bool
+	// written has the identifiers that may be written to.
+	written map[string]bool
+}
 
 func newNameUses() nameUses {
 	return nameUses{mentioned: map[string]bool{}, written: map[string]bool{}}
 }
 
-// findLibraryVariables adds the variables of libraries that may change or be shared to the findings.
+// findLibraryVariables adds the variables of libraries that may change or be shared to the findings. It also runs the
+// other checks that need the libraries' syntax.
 func (a *Analysis) findLibraryVariables() error {
+	// Any package may use an exported variable, so everywhere has the uses in all libraries and in the user's code.
 	var libraries []*parsedLibrary
 	everywhere := newNameUses()
 	for _, l := range a.All {
@@ -80,7 +89,9 @@ func (a *Analysis) findLibraryVariables() error {
 			if v.Exported() {
 				uses = everywhere
 			}
-			// A reference to a variable keeps the linker from removing it, so constant tables are left out.
+
+			// Watching a variable keeps the linker from removing it, so unused variables and constant tables are left
+			// out.
 			isConstant := !uses.mentioned[v.Name()] || !uses.written[v.Name()] && effects.IsImmutable(v.Type())
 			if !isConstant && !library.MayReset(l.ImportPath, v.Name()) && gosource.Sizes.Sizeof(v.Type()) > 0 {
 				watched := Variable{Var: v, Name: a.variableName(v), Definition: a.found.Config.Initializer}
@@ -99,7 +110,8 @@ func (a *Analysis) findLibraryVariables() error {
 }
 
 // importedVariables returns the variables of other modules and of the standard library that the user's code mentions,
-// and whose pointers the state may hold. An upgrade keeps those equal to the variables, as io.EOF must be.
+// and whose pointers the state may hold. After an upgrade, such a pointer must equal the new version's variable, as a
+// stored io.EOF must.
 func (s *Source) importedVariables() (variables []*types.Var) {
 	for id, o := range s.Info.Uses {
 		v, ok := o.(*types.Var)
@@ -109,7 +121,7 @@ func (s *Source) importedVariables() (variables []*types.Var) {
 
 		isBasic := gotypes.Is[*types.Basic](v.Type())
 		name := s.variableName(v)
-		isKnown := name == "os.Stdout" || name == "os.Stderr" // to package state
+		isKnown := name == "os.Stdout" || name == "os.Stderr" // package state handles these itself
 		if !isBasic && !isKnown && !s.IsGenerated(id.Pos()) && s.CanImport(v.Pkg().Path()) {
 			variables = append(variables, v)
 		}
@@ -118,6 +130,8 @@ func (s *Source) importedVariables() (variables []*types.Var) {
 	return variables
 }
 
+// parseLibrary parses a library's files. It adds a hazard if the library uses the runtime's hash function, since stored
+// hashes would be wrong after an upgrade.
 func (a *Analysis) parseLibrary(l *gosource.Listed) (*parsedLibrary, error) {
 	parsed := &parsedLibrary{Listed: l, uses: newNameUses()}
 	for _, name := range l.GoFiles {
@@ -135,6 +149,7 @@ func (a *Analysis) parseLibrary(l *gosource.Listed) (*parsedLibrary, error) {
 		switch {
 		case !runtimeHash.Match(text):
 		case a.servesOnlyBadger(l):
+			// Nothing is lost here, but the saved states of earlier releases list this hazard.
 			a.found.Config.FormerHazards = append(a.found.Config.FormerHazards, l.ImportPath+".hash")
 		default:
 			a.addHazard(state.Loss{Name: l.ImportPath + ".hash",
@@ -171,7 +186,7 @@ func (s *Source) variablesOf(l *parsedLibrary) (variables []*types.Var, err erro
 		return nil, nil
 	}
 
-	// Export data has no unexported variables.
+	// The compiler's export data has no unexported variables, so the declarations are type-checked again.
 	config := types.Config{Importer: s.Importer, Sizes: gosource.Sizes, IgnoreFuncBodies: true}
 	pkg, err := config.Check(l.ImportPath, s.Fset, l.files, nil)
 	if err != nil {
@@ -184,6 +199,7 @@ func (s *Source) variablesOf(l *parsedLibrary) (variables []*types.Var, err erro
 	return variables, nil
 }
 
+// add notes the names in a file's functions, and in the initializers that may keep a variable's address.
 func (u nameUses) add(file *ast.File) {
 	ast.Inspect(file, func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -193,7 +209,7 @@ func (u nameUses) add(file *ast.File) {
 			}
 		case *ast.FuncLit:
 			ast.Inspect(n.Body, u.addCode)
-		case *ast.UnaryExpr, *ast.SliceExpr, *ast.SelectorExpr: // an initializer may keep a variable's address
+		case *ast.UnaryExpr, *ast.SliceExpr, *ast.SelectorExpr: // as in &v, v[:] and v.Method
 			ast.Inspect(n, u.addCode)
 		default:
 			return true
@@ -202,6 +218,7 @@ func (u nameUses) add(file *ast.File) {
 	})
 }
 
+// addCode notes the name that n is, or the names that n may write to. It is a visitor for ast.Inspect.
 func (u nameUses) addCode(n ast.Node) bool {
 	switch n := n.(type) {
 	case *ast.Ident:
@@ -224,7 +241,7 @@ func (u nameUses) addCode(n ast.Node) bool {
 	return true
 }
 
-// write notes all names on the way to each target.
+// write notes all names on the way to each target, such as a and b in a.b[i].
 func (u nameUses) write(targets ...ast.Expr) {
 	for _, e := range targets {
 		switch e := e.(type) {
@@ -240,8 +257,8 @@ func (u nameUses) write(targets ...ast.Expr) {
 	}
 }
 
-// noteArgReader adds a package to Config.ArgReaders if a file mentions os.Args, or flag.CommandLine, which is named
-// after it. It goes by spelling alone.
+// noteArgReader adds a package to Config.ArgReaders if a file mentions os.Args, or flag.CommandLine, whose name is
+// os.Args[0]. It goes by spelling alone.
 func (a *Analysis) noteArgReader(path string, files []*ast.File) {
 	for use := range gosource.Nodes[*ast.SelectorExpr](files...) {
 		if use.Sel.Name != "Args" && use.Sel.Name != "CommandLine" {

@@ -9,12 +9,15 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/state"
 )
 
-// meaning returns the constants and comparisons that an upgrade compares between versions.
+// meaning returns the parts of the source that give saved values their meaning: the numbers of constants, and the
+// comparisons by which values are sorted. An upgrade compares them between the versions, since a stored 1 or a sorted
+// slice loads without an error even if its meaning has changed.
 func (a *Analysis) meaning(d *digester) state.Meaning {
-	return state.Meaning{Enums: a.numberedTypes(), Comparisons: d.comparisons()}
+	return state.Meaning{Enums: a.findEnums(), Comparisons: d.comparisons()}
 }
 
-// comparisonMethods are the usual names of methods that order values. The edit of one with another name is missed.
+// comparisonMethods are the usual names of methods that order values. An edit of a comparison with another name goes
+// unnoticed.
 var comparisonMethods = []string{"Less", "less", "LessThan", "Compare", "compare", "Cmp"}
 
 // comparisons returns the user's methods that compare, and the functions by which a field is sorted or searched.
@@ -23,7 +26,7 @@ func (d *digester) comparisons() (all []state.Comparison) {
 		for _, method := range d.MethodsNamed(name) {
 			receiver := gotypes.Receiver(method).Obj().Name()
 			all = append(all, state.Comparison{Type: d.savedName(method.Pkg(), receiver), Name: receiver + "." + name,
-				Hash: d.hashOf(method)})
+				Hash: d.hashFunction(method)})
 		}
 	}
 

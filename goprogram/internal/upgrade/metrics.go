@@ -8,7 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// findMetrics returns state.Config.Metrics.
+// findMetrics returns state.Config.Metrics: the packages, watched variables and types that hold only the metrics of a
+// known library, such as Prometheus. An upgrade may reset those, as the restart of a process does.
 func (s *Source) findMetrics(watched []Variable) state.Metrics {
 	m := state.Metrics{Packages: map[string]string{}, Variables: map[string]string{}, Types: map[string]string{}}
 	for _, l := range s.All {
@@ -36,8 +37,8 @@ func (s *Source) findMetrics(watched []Variable) state.Metrics {
 	return m
 }
 
-// metricsIn returns the library of the first metric in t, or "" unless t holds nothing but metrics and locks. The keys
-// of a map and the length of a slice may be data.
+// metricsIn returns the library of the first metric in t, or "" unless t holds nothing but metrics and locks. A map or
+// slice of metrics does not count, since its keys or its length may be data.
 func (s *Source) metricsIn(t types.Type, depth int) (library string) {
 	const maxDepth = 8 // a type may contain itself
 	if named, ok := types.Unalias(t).(*types.Named); ok {
@@ -55,7 +56,7 @@ func (s *Source) metricsIn(t types.Type, depth int) (library string) {
 	case *types.Struct:
 		for f := range u.Fields() {
 			inField := s.metricsIn(f.Type(), depth+1)
-			if inField == "" && !isSavedSpecially(f.Type()) {
+			if inField == "" && !isLockOrWaitGroup(f.Type()) {
 				return ""
 			}
 			library = cmp.Or(library, inField)
@@ -81,7 +82,7 @@ func (s *Source) libraryOfMetric(t *types.Named) string {
 			return library
 		}
 	case *types.Interface: // an expvar.Var is any value with a String method
-		if library != "expvar" && len(s.Implementers(u)) == 0 { // a type of the user's may hold data
+		if library != "expvar" && len(s.Implementers(u)) == 0 { // an implementation of the user's may hold data
 			return library
 		}
 	}

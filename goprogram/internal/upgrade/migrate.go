@@ -14,21 +14,24 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// Migration is a method under //lockstep:migrate.
+// Migration is a method under //lockstep:migrate. An upgrade calls it to convert the saved fields of an older version.
 type Migration struct {
 	// From is the version whose state Method reads.
 	From   int
 	Method *types.Func
-	// OldTypes has the type that stands for each old name of a type in an interface. It is in the method's package. A
-	// name may begin with the path of its package.
+	// OldTypes has the directive's pairs, such as Job=jobV1. It maps the old name of a type in an interface to the
+	// type, in the method's package, into which such values are loaded. An old name may begin with the path of its
+	// package.
 	OldTypes map[string]string
 
-	pos token.Pos // of the directive
+	// pos is the position of the directive.
+	pos token.Pos
 }
 
 // maxVersion keeps a version and its successor within an int.
 const maxVersion = 1<<31 - 2
 
+// parseVersion parses the first of a directive's words as a version.
 func parseVersion(fields []string) (version int, ok bool) {
 	if len(fields) == 0 {
 		return 0, false
@@ -66,33 +69,36 @@ func (d *Directives) ReadMigration(pos token.Pos, method *types.Func, fields []s
 // receiver returns the type whose method m is.
 func (m Migration) receiver() *types.TypeName { return gotypes.Receiver(m.Method).Obj() }
 
-// omitOtherMigrations removes the migrations of other services, which the program only imports, and those of imported
-// types that its state does not hold.
+// omitOtherMigrations keeps only the program's own migrations. It removes the migrations of other services, which the
+// program merely imports, and of imported types that its state does not hold.
 func (d *Directives) omitOtherMigrations() {
 	s := d.source
+	// imported has the user's packages that the program reaches without going through another service.
 	imported := ordered.Closure(func(p *types.Package) []*types.Package {
 		return slices.DeleteFunc(slices.Clone(p.Imports()), func(p *types.Package) bool {
 			return !s.Owns(p) || d.isOtherService(p)
 		})
 	}, s.Root.Types)
 
-	var own, held []Migration
+	var own, skipped []Migration
 	for _, m := range d.migrations {
-		// A package that only other services import counts if the types show that the state holds the receiver.
+		// If only other services import the package, an empty interface in the state is no sign that it holds the
+		// receiver.
 		pkg := m.Method.Pkg()
 		isHeld := mayHold(d.state, m.receiver(), slices.Contains(imported, pkg), map[types.Type]bool{})
 		switch {
 		case pkg == s.Root.Types || (isHeld && !d.isOtherService(pkg)):
 			own = append(own, m)
 		case isHeld:
-			held = append(held, m)
+			skipped = append(skipped, m)
 		}
 	}
 	d.migrations = own
 
-	// A part of the state would keep its old meaning. The user has to show that this is considered.
+	// A skipped migration leaves a part of the state with its old meaning. That is refused, unless the program's own
+	// version or migration shows that the user has considered its upgrades.
 	isVersioned := len(own) > 0 || len(d.ownVersions()) > 0
-	for _, m := range held {
+	for _, m := range skipped {
 		text := fmt.Sprintf("the migration %s does not run for a %s inside the state, since package %s has a New, and so "+
 			"may be a service with versions of its own: if it is none, rename that function", m.Method.Name(),
 			s.TypeName(m.Method.Signature().Recv().Type()), m.Method.Pkg().Name())
@@ -110,8 +116,8 @@ func (d *Directives) isOtherService(pkg *types.Package) bool {
 	return pkg != d.source.Root.Types && pkg != d.stateName().Pkg() && mayBeService(d.source.CheckedOf(pkg))
 }
 
-// mayHold reports whether the saved form of a t may have a value of the type part. If inAny is set, any
-// interface may. Otherwise only a non-empty one that the type implements counts.
+// mayHold reports whether the saved form of a t may contain a value of the type part. If inAny is set, any interface
+// may hold such a value. Otherwise only a non-empty interface that part implements counts.
 func mayHold(t types.Type, part *types.TypeName, inAny bool, seen map[types.Type]bool) bool {
 	if named, ok := types.Unalias(t).(*types.Named); ok && named.Obj() == part {
 		return true
@@ -121,7 +127,8 @@ func mayHold(t types.Type, part *types.TypeName, inAny bool, seen map[types.Type
 	}
 	seen[t] = true
 
-	if gotypes.IsNamed(t, "sync", "Map") || gotypes.IsNamed(t, library.MemDB, "MemDB") { // they hide their interfaces
+	// These containers hold interfaces that their fields do not show.
+	if gotypes.IsNamed(t, "sync", "Map") || gotypes.IsNamed(t, library.MemDB, "MemDB") {
 		return inAny
 	}
 	if gotypes.IsNamed(t, "sync/atomic", "Pointer") {
@@ -130,7 +137,7 @@ func mayHold(t types.Type, part *types.TypeName, inAny bool, seen map[types.Type
 	switch u := t.Underlying().(type) {
 	case *types.Struct:
 		fields, _ := savedFields(t)
-		if hasMarshaler(t) { // a hook may save the tagged ones too
+		if hasMarshaler(t) { // a hook may save the tagged fields too
 			fields = gotypes.Fields(t)
 		}
 		return slices.ContainsFunc(fields, func(f *types.Var) bool { return mayHold(f.Type(), part, inAny, seen) })
@@ -150,9 +157,10 @@ func (d *Directives) checkMigrations() {
 	for i, m := range d.migrations {
 		signature := m.Method.Signature()
 		results, fails := gotypes.Results(m.Method)
-		isOwn, receiver := m.receiver() == d.stateName(), "*"+m.receiver().Name()
-		isTwin := func(earlier Migration) bool { return earlier.From == m.From && earlier.receiver() == m.receiver() }
-		first := slices.IndexFunc(d.migrations, isTwin)
+		isOfState := m.receiver() == d.stateName()
+		receiver := "*" + m.receiver().Name()
+		isDuplicate := func(other Migration) bool { return other.From == m.From && other.receiver() == m.receiver() }
+		first := slices.IndexFunc(d.migrations, isDuplicate)
 
 		switch name := m.Method.Name(); {
 		case first < i:
@@ -160,14 +168,14 @@ func (d *Directives) checkMigrations() {
 				"%s, and delete it", m.From, m.receiver().Name(), d.migrations[first].Method.Name())
 		case signature.TypeParams().Len() > 0:
 			s.refuse(m.pos, "the migration %s cannot have type parameters", name)
-		case isOwn && signature.RecvTypeParams().Len() > 0:
+		case isOfState && signature.RecvTypeParams().Len() > 0:
 			s.refuse(m.pos, "the migration %s cannot be generic: let New return a type that embeds the generic one", name)
 		case !gotypes.IsPointer(signature.Recv().Type()):
 			s.refuse(m.pos, "the migration %s must be a method of %s", name, receiver)
-		case !isOwn && !gotypes.IsStruct(m.receiver().Type()):
+		case !isOfState && !gotypes.IsStruct(m.receiver().Type()):
 			s.refuse(m.pos, "the migration %s must be a method of the state, or of a struct in it: move it to the struct "+
 				"that holds the %s", name, m.receiver().Name())
-		case !takesOld(signature, isOwn) || !fails || len(results) > 0:
+		case !takesOldFields(signature, isOfState) || !fails || len(results) > 0:
 			s.refuse(m.pos, "the migration must be func (%s) %s(old *OLD) error, where the struct OLD has the old fields",
 				receiver, name)
 		case types.Identical(signature.Params().At(0).Type(), signature.Recv().Type()):
@@ -186,14 +194,15 @@ func (d *Directives) checkMigrations() {
 	}
 }
 
-// takesOld reports whether a migration's only parameter points to a struct. The state's own may take any named type, as
-// it gets a state that is no struct as a whole.
-func takesOld(signature *types.Signature, isOwn bool) bool {
+// takesOldFields reports whether a migration's only parameter points to a struct. A migration of the state itself may
+// take a pointer to any named type, since it gets the whole old state if that is not a struct.
+func takesOldFields(signature *types.Signature, isOfState bool) bool {
 	if signature.Params().Len() != 1 {
 		return false
 	}
 	t := signature.Params().At(0).Type()
-	return (gotypes.IsPointer(t) && gotypes.IsStruct(gotypes.WithoutPointer(t))) || (isOwn && gotypes.IsPointerToNamed(t))
+	return (gotypes.IsPointer(t) && gotypes.IsStruct(gotypes.WithoutPointer(t))) ||
+		(isOfState && gotypes.IsPointerToNamed(t))
 }
 
 // conflictingPair returns an old name to which m and one of the others give different types, or "". The pairs of all

@@ -9,8 +9,11 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// variableName returns the name by which the next version knows v. The path of the program's own package differs
-// between versions that lie in different directories.
+// This file forms the names by which one version of a program finds the variables, functions and types of another.
+// Saved states hold these names, so their forms must not change.
+
+// variableName returns the name by which the next version knows v, as PATH.NAME. The program's own package goes by its
+// name, since its path differs between versions that lie in different directories.
 func (s *Source) variableName(v types.Object) string {
 	if v.Pkg() == s.Root.Types {
 		return s.Root.Name + "." + v.Name()
@@ -27,7 +30,7 @@ func (s *Source) functionName(decl *ast.FuncDecl) string {
 	return s.variableName(fn)
 }
 
-// savedName returns a name in the form of state.Enum.Type.
+// savedName returns the name of a type as a saved state has it: PATH.NAME, or ".NAME" in the program's own package.
 func (s *Source) savedName(pkg *types.Package, name string) string {
 	if pkg.Path() == s.Root.ImportPath {
 		return "." + name
@@ -44,8 +47,8 @@ func runtimeName(method *types.Func) string {
 	return symbolPrefix(method.Pkg().Path()) + "." + name + "." + method.Name()
 }
 
-// symbolPrefix returns an import path as it stands in the names of symbols. The linker creates a variable for a name
-// that it does not know, so this must agree with the compiler's objabi.PathToPrefix.
+// symbolPrefix returns an import path as it stands in the names of linker symbols. It must agree with the compiler's
+// objabi.PathToPrefix: for an unknown name, the linker reports no error, but creates a new variable.
 func symbolPrefix(path string) string {
 	var b strings.Builder
 	for i, c := range []byte(path) {

@@ -17,32 +17,40 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 )
 
-// numbering collects the constants whose numbers a state may hold.
-type numbering struct {
+// enumCollector collects the integer constants whose numbers a state may hold. A state saves only the numbers, so
+// inserting a constant into an iota list changes the meaning of stored values. An upgrade notices that by comparing the
+// constants of both versions.
+type enumCollector struct {
 	*Source
+	// enums has the results, by state.Enum.Type.
 	enums map[string]*state.Enum
-	// reached has the types that the state may hold, and libraries the integer types of libraries among them, by path.
-	reached   map[types.Type]bool
-	libraries map[string][]*types.Named
+	// reached has the types that the state may hold.
+	reached map[types.Type]bool
+	// libraryTypes has the enum types of libraries among the reached types, by the path of their package.
+	libraryTypes map[string][]*types.Named
 
 	// integers has all integer constants that were read, in the order of the source.
 	integers []integerConstant
-	// amounts has the types with which the program calculates.
-	amounts map[types.Type]bool
+	// arithmeticTypes has the named types with which the program calculates.
+	arithmeticTypes map[types.Type]bool
 }
 
-// integerConstant is a constant with its saved form, and the declaration that it shares with its siblings.
+// integerConstant is a package-level integer constant.
 type integerConstant struct {
 	*types.Const
+	// saved is the form in which a saved state describes the constant.
 	saved state.Constant
+	// group is the const declaration that contains it.
 	group *ast.GenDecl
 }
 
-// numberedTypes returns the user's integer constants, and those of the libraries' types that the state may hold. The
-// standard library keeps its numbers.
-func (a *Analysis) numberedTypes() (all []state.Enum) {
-	n := &numbering{Source: a.Source, enums: map[string]*state.Enum{}, reached: map[types.Type]bool{},
-		libraries: map[string][]*types.Named{}, amounts: a.amountTypes()}
+// findEnums returns the user's integer constants, and the constants of the libraries' types that the state may hold. It
+// omits the standard library, whose numbers do not change.
+func (a *Analysis) findEnums() (all []state.Enum) {
+	n := &enumCollector{Source: a.Source, enums: map[string]*state.Enum{}, reached: map[types.Type]bool{},
+		libraryTypes: map[string][]*types.Named{}, arithmeticTypes: a.findArithmeticTypes()}
+
+	// Find the types that the state may hold. An interface may hold any type that the user's code mentions.
 	roots := []types.Type{types.Unalias(a.State)}
 	if a.found.HasInterfaces {
 		for _, o := range a.Info.Uses {
@@ -56,12 +64,12 @@ func (a *Analysis) numberedTypes() (all []state.Enum) {
 		n.reached[t] = true
 		if named, ok := t.(*types.Named); ok && gotypes.IsEnum(named) && !n.Owns(named.Obj().Pkg()) {
 			path := named.Obj().Pkg().Path()
-			n.libraries[path] = append(n.libraries[path], named)
+			n.libraryTypes[path] = append(n.libraryTypes[path], named)
 		}
 	}
 
 	for _, l := range a.All {
-		if !l.Standard && n.libraries[l.ImportPath] != nil {
+		if !l.Standard && n.libraryTypes[l.ImportPath] != nil {
 			n.addLibrary(l)
 		}
 	}
@@ -70,6 +78,8 @@ func (a *Analysis) numberedTypes() (all []state.Enum) {
 			n.addFile(user.Types, file)
 		}
 	}
+
+	// add and addPlainFields copy the constants, so their kinds must be final by then.
 	n.markSettings()
 	for _, c := range n.integers {
 		n.add(c)
@@ -91,16 +101,17 @@ func dataParts(t types.Type) []types.Type {
 	return gotypes.Parts(t)
 }
 
-// addLibrary adds a library's exported constants. Only its source shows which of them iota counts. The package has
-// compiled, so an error here is unlikely, and costs only the check of its constants.
-func (n *numbering) addLibrary(l *gosource.Listed) {
+// addLibrary adds a library's exported constants. It parses the files that declare them, since only the source shows
+// which of them iota counts. The package has compiled, so an error here is unlikely, and costs only the check of its
+// constants.
+func (n *enumCollector) addLibrary(l *gosource.Listed) {
 	pkg, err := n.Importer.Import(l.ImportPath)
 	if err != nil {
 		return
 	}
 
 	declaring := map[string]bool{}
-	for _, t := range n.libraries[l.ImportPath] {
+	for _, t := range n.libraryTypes[l.ImportPath] {
 		for _, c := range n.ConstantsOf(t) {
 			declaring[filepath.Base(n.Fset.Position(c.Pos()).Filename)] = true
 		}
@@ -120,7 +131,8 @@ func (n *numbering) addLibrary(l *gosource.Listed) {
 	}
 }
 
-func (n *numbering) addFile(pkg *types.Package, file *ast.File) {
+// addFile adds a file's package-level integer constants to n.integers.
+func (n *enumCollector) addFile(pkg *types.Package, file *ast.File) {
 	isSchema := gosource.IsProtobuf(file)
 	for _, decl := range file.Decls {
 		group, ok := decl.(*ast.GenDecl)
@@ -141,6 +153,9 @@ func (n *numbering) addFile(pkg *types.Package, file *ast.File) {
 				if !ok || !gotypes.IsBasicWith(c.Type(), types.IsInteger) {
 					continue
 				}
+
+				// The expression alone does not show a protobuf enum, the end of a list, or a new number such as
+				// base+1.
 				kind, isFlag := classifyConstant(values[i])
 				switch {
 				case kind == state.Literal && isSchema:
@@ -156,14 +171,16 @@ func (n *numbering) addFile(pkg *types.Package, file *ast.File) {
 	}
 }
 
+// isSentinel reports whether a constant is named like the count at the end of a list, such as numStates or StateCount.
 func isSentinel(c *types.Const) bool {
 	t, isNamed := c.Type().(*types.Named)
 	return hints.IsSentinelName(c.Name()) || (isNamed && c.Name() == t.Obj().Name()+"Count")
 }
 
-// classifyConstant returns the kind of a constant with the expression e, and whether e shifts a bit into its place.
+// classifyConstant returns the kind of a constant with the expression e, and whether e shifts a single bit into its
+// place, as 1<<iota does.
 func classifyConstant(e ast.Expr) (_ state.ConstantKind, isFlag bool) {
-	var counts, derives, scales, shifts bool
+	var usesIota, usesName, scales, shifts bool
 	var inspect func(ast.Node) bool
 	inspect = func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -173,8 +190,8 @@ func classifyConstant(e ast.Expr) (_ state.ConstantKind, isFlag bool) {
 			}
 			return false
 		case *ast.Ident:
-			counts = counts || n.Name == "iota"
-			derives = true
+			usesIota = usesIota || n.Name == "iota"
+			usesName = true
 		case *ast.BinaryExpr:
 			scales = scales || n.Op == token.MUL
 			if n.Op == token.SHL {
@@ -187,11 +204,11 @@ func classifyConstant(e ast.Expr) (_ state.ConstantKind, isFlag bool) {
 	ast.Inspect(e, inspect)
 
 	switch {
-	case counts && scales:
+	case usesIota && scales:
 		return state.Scaled, false
-	case counts:
+	case usesIota:
 		return state.Listed, shifts
-	case derives:
+	case usesName:
 		return state.Derived, false
 	}
 	return state.Literal, shifts && !scales
@@ -208,9 +225,9 @@ func isOne(e ast.Expr) bool {
 	return false
 }
 
-// isAliasOrMask reports whether e only names constants of the type t, or combines their bits. Otherwise it gives a
-// number a name of its own, as base+1 does.
-func (n *numbering) isAliasOrMask(e ast.Expr, t types.Type) bool {
+// isAliasOrMask reports whether e only names another constant of the type t, or combines bits. Any other expression,
+// such as base+1, makes a new number.
+func (n *enumCollector) isAliasOrMask(e ast.Expr, t types.Type) bool {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.BinaryExpr:
 		return isBitwise(e.Op)
@@ -221,6 +238,7 @@ func (n *numbering) isAliasOrMask(e ast.Expr, t types.Type) bool {
 	return isConstant && types.Identical(other.Type(), t)
 }
 
+// savedConstant returns the saved form of c. A value above math.MaxInt64 wraps around.
 func savedConstant(c *types.Const, kind state.ConstantKind, isFlag bool) state.Constant {
 	value, exact := constant.Int64Val(c.Val())
 	if !exact {
@@ -230,8 +248,9 @@ func savedConstant(c *types.Const, kind state.ConstantKind, isFlag bool) state.C
 	return state.Constant{Name: c.Name(), Value: value, Kind: kind, Flag: isFlag && value&(value-1) == 0}
 }
 
-// add lists a constant under its type.
-func (n *numbering) add(c integerConstant) {
+// add lists a constant under its enum type. A constant without a named type is listed under its package, and only if it
+// is the user's and iota counts it.
+func (n *enumCollector) add(c integerConstant) {
 	typeName := n.savedName(c.Pkg(), "")
 	t, isNamed := types.Unalias(c.Type()).(*types.Named)
 	switch isUsers := n.Owns(c.Pkg()); {
@@ -250,9 +269,10 @@ func (n *numbering) add(c integerConstant) {
 	n.enums[typeName].Constants = append(n.enums[typeName].Constants, c.saved)
 }
 
-// findEscapes marks the types whose values are indexes or positions of bits, or are converted to other integers. In the
-// type's own methods, such as String, only bits count.
-func (n *numbering) findEscapes() {
+// findEscapes marks the enums whose numbers the program may keep without their type: as indexes, as positions of bits,
+// or converted to other integers. An upgrade cannot find such numbers by their type. In the type's own methods, such as
+// String, only shifts count.
+func (n *enumCollector) findEscapes() {
 	for _, decl := range n.Decls() {
 		var receiver types.Type
 		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv != nil {
@@ -273,10 +293,11 @@ func (n *numbering) findEscapes() {
 }
 
 // escapingType returns the type of the value that node uses as a plain number, or nil.
-func (n *numbering) escapingType(node ast.Node) types.Type {
+func (n *enumCollector) escapingType(node ast.Node) types.Type {
 	switch e := node.(type) {
 	case *ast.IndexExpr:
-		if n.selectedField(e.X) == nil && !n.isLocalVariable(e.X) { // a package variable is a table, as of names
+		// An indexed package variable is a fixed table, such as one of names, and no part of the state.
+		if n.selectedField(e.X) == nil && !n.isLocalVariable(e.X) {
 			return nil
 		}
 		if !gotypes.Is[*types.Map](n.Info.TypeOf(e.X)) {
@@ -296,7 +317,7 @@ func (n *numbering) escapingType(node ast.Node) types.Type {
 }
 
 // isLocalVariable reports whether e is a variable or parameter of a function, or the value that one points to.
-func (n *numbering) isLocalVariable(e ast.Expr) bool {
+func (n *enumCollector) isLocalVariable(e ast.Expr) bool {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.StarExpr:
 		return n.isLocalVariable(e.X)

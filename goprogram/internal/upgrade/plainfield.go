@@ -12,22 +12,24 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 )
 
-// This file finds the fields of plain integers that hold constants: untyped ones, or those of a type that the program
-// converts. Such a field is given one, or is compared with one.
+// A field of a plain integer type, such as "state int", may hold the numbers of constants although its type does not
+// say so. The constants are untyped, or have a type that the program converts. This file finds them by the field's
+// uses: it is assigned such a constant, or compared with one.
 
-// addPlainFields lists the constants of each such field under state.FieldEnum.
-func (n *numbering) addPlainFields() {
+// addPlainFields adds an enum, named by state.FieldEnum, for each field of plain integers that holds constants.
+func (n *enumCollector) addPlainFields() {
 	for field, owner := range n.namedFields() {
 		if !holdsPlainIntegers(field.Type()) {
 			continue
 		}
 
-		partners := n.partnersOf(field)
-		isCounter := slices.ContainsFunc(partners, n.isCalculatedWith)
+		operands := n.operandsOf(field)
+		isCounter := slices.ContainsFunc(operands, n.isArithmeticOperand)
 		enum := &state.Enum{Type: state.FieldEnum(owner.Name() + "." + field.Name())}
-		for _, list := range n.listsOf(partners) {
+		for _, list := range n.constantLists(operands) {
 			for _, c := range list {
-				// A phase may be counted too, so only the name tells a counter's limit from a phase.
+				// A program may also increment a field to its next phase. So only the name distinguishes a counter's
+				// limit, such as maxAttempts, from a phase.
 				if isCounter && c.saved.Kind == state.Literal && hints.IsSettingName(c.Name()) {
 					c.saved.Kind = state.Setting
 				}
@@ -62,10 +64,12 @@ func holdsPlainIntegers(t types.Type) bool {
 	return isBasic && last.Info()&types.IsInteger != 0
 }
 
-// partnersOf returns the expressions that are assigned to the integers in a field, or compared with them for equality.
-// It adds the field's own uses that are converted, for their types.
-func (s *Source) partnersOf(field *types.Var) (partners []ast.Expr) {
+// operandsOf returns the expressions that are assigned or appended to the integers in a field, or that are tested
+// against them: by ==, !=, a bitwise operator or a switch. It also returns the field's own uses with their conversions,
+// whose types may have constants.
+func (s *Source) operandsOf(field *types.Var) (operands []ast.Expr) {
 	for _, id := range s.References(field) {
+		// Widen the use from f to f[i][j], with any conversions.
 		use := s.withConversions(id)
 		for {
 			index, isIndex := s.Parent(use).(*ast.IndexExpr)
@@ -74,35 +78,35 @@ func (s *Source) partnersOf(field *types.Var) (partners []ast.Expr) {
 			}
 			use = s.withConversions(index)
 		}
-		partners = append(partners, use)
+		operands = append(operands, use)
 
 		switch p := s.Parent(use).(type) {
 		case *ast.KeyValueExpr:
-			partners = append(partners, p.Value)
+			operands = append(operands, p.Value)
 		case *ast.AssignStmt:
 			if i := slices.Index(p.Lhs, use); i >= 0 && i < len(p.Rhs) && !isArithmetic(p.Tok) {
-				partners = append(partners, p.Rhs[i])
+				operands = append(operands, p.Rhs[i])
 			}
 		case *ast.BinaryExpr:
-			if isMatch(p.Op) {
-				partners = append(partners, p.X, p.Y)
+			if isEqualityOrBitwise(p.Op) {
+				operands = append(operands, p.X, p.Y)
 			}
 		case *ast.SwitchStmt:
 			for _, clause := range p.Body.List {
-				partners = append(partners, clause.(*ast.CaseClause).List...)
+				operands = append(operands, clause.(*ast.CaseClause).List...)
 			}
 		case *ast.CallExpr:
 			if s.CalleeName(p) == "append" && p.Args[0] == use {
-				partners = append(partners, p.Args[1:]...)
+				operands = append(operands, p.Args[1:]...)
 			}
 		}
 	}
-	return partners
+	return operands
 }
 
-// listsOf returns the lists of constants from which the expressions take their values: all of a named type, or the
-// untyped ones of a declaration.
-func (n *numbering) listsOf(partners []ast.Expr) (lists [][]integerConstant) {
+// constantLists returns the lists of constants from which the operands take their values. A list has the constants of
+// one named type, or the untyped constants of one declaration.
+func (n *enumCollector) constantLists(operands []ast.Expr) (lists [][]integerConstant) {
 	listOf := func(c integerConstant) any {
 		if t, isNamed := types.Unalias(c.Type()).(*types.Named); isNamed {
 			return t
@@ -110,37 +114,39 @@ func (n *numbering) listsOf(partners []ast.Expr) (lists [][]integerConstant) {
 		return c.group
 	}
 
-	met := map[any]bool{} // constants, and the types that are converted
-	for _, e := range partners {
+	// seen has the constants that the operands name, and the types that they have before and after conversions.
+	seen := map[any]bool{}
+	for _, e := range operands {
 		for {
-			met[types.Unalias(n.Info.TypeOf(e))] = true
+			seen[types.Unalias(n.Info.TypeOf(e))] = true
 			call, isCall := ast.Unparen(e).(*ast.CallExpr)
 			if !isCall || !n.Info.Types[call.Fun].IsType() {
 				break
 			}
 			e = call.Args[0]
 		}
-		met[n.Info.Uses[gosource.NameOf(e)]] = true
+		seen[n.Info.Uses[gosource.NameOf(e)]] = true
 	}
 
 	var keys []any
 	for _, c := range n.integers {
-		if key := listOf(c); (met[key] || (met[c.Const] && n.isName(c))) && !slices.Contains(keys, key) {
+		if key := listOf(c); (seen[key] || (seen[c.Const] && n.isEnumerator(c))) && !slices.Contains(keys, key) {
 			keys = append(keys, key)
 		}
 	}
 	for _, key := range keys {
-		// Unrelated numbers may share a declaration, so one that is written out must meet the field itself.
+		// Unrelated numbers may share a declaration, so an untyped constant that iota does not count must be an operand
+		// itself.
 		lists = append(lists, slices.DeleteFunc(slices.Clone(n.integers), func(c integerConstant) bool {
-			isMember := met[key] || c.saved.Kind == state.Listed || met[c.Const]
+			isMember := seen[key] || c.saved.Kind == state.Listed || seen[c.Const]
 			return listOf(c) != key || !isMember
 		}))
 	}
 	return lists
 }
 
-// isName reports whether an untyped constant stands for a case, and not for an amount.
-func (n *numbering) isName(c integerConstant) bool {
-	isWrittenList := c.saved.Kind == state.Literal && len(c.group.Specs) > 1 && n.isMatched(c.Const)
+// isEnumerator reports whether an untyped constant stands for one of several cases, and not for an amount.
+func (n *enumCollector) isEnumerator(c integerConstant) bool {
+	isWrittenList := c.saved.Kind == state.Literal && len(c.group.Specs) > 1 && n.isTestedFor(c.Const)
 	return c.saved.Kind == state.Listed || isWrittenList
 }

@@ -14,44 +14,52 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// An upgrade takes a value that cannot be saved from the new New. If that has other data, the reason may be an edit,
-// such as another log level, or a new key from a random source. Memory does not tell the two apart, so the source must.
+// If a value cannot be saved, an upgrade takes it from the new version's New. That value may have other data than the
+// old one for two reasons: an edit, such as another log level, which is harmless, or a new key from a random source,
+// which is a loss. Memory does not tell the two apart, so this file finds the values that depend on the clock or on
+// randomness in the source.
 
 var (
-	// keyGenerator matches the usual names of functions that make a key.
+	// keyGenerator matches the usual names of functions that generate a key.
 	keyGenerator = regexp.MustCompile(`^Generate\w*Key`)
-	// runsCallback matches the names of functions that call their argument, as sync.Once.Do and buntdb's Update do.
-	// Any other is assumed to run it later, which errs towards a value that is not random.
+	// runsCallback matches the names of functions that call their argument at once, as sync.Once.Do and buntdb's Update
+	// do. Any other function is assumed to call it later, which errs towards a value that is not random.
 	runsCallback = regexp.MustCompile(`^(Do|Go|Once\w+|Update|Batch|Range|Each|ForEach)$`)
 )
 
-// randomFlow follows values from those sources through the code that initialization calls. It ignores the order of
-// statements, and takes all values of a field for one. A value that it wrongly takes for random is refused only if it
-// cannot be saved, and differs between two versions.
+// randomFlow is a taint analysis. It follows values from the clock and from random sources, both called random here,
+// through the code that initialization runs. It ignores the order of statements, and does not distinguish the instances
+// of a struct. A value that it wrongly marks is refused only if it cannot be saved, and differs between two versions.
 type randomFlow struct {
 	*digester
+	// state is the type that New returns.
 	state types.Type
-	code  []ast.Node // declarations and function literals
-	// values has the function literals and names of functions that initialization may call through a variable.
-	values []ast.Expr
-	// random has variables and fields, and returns the functions of code that may return such a value.
-	random  map[types.Object]bool
-	returns map[ast.Node]bool
-	grown   bool
+	// code has the declarations and function literals that initialization runs. It grows as calls are followed.
+	code []ast.Node
+	// funcValues has the function literals and names of functions that initialization may call through a variable.
+	funcValues []ast.Expr
+	// random has the variables and fields that may hold a random value.
+	random map[types.Object]bool
+	// returnsRandom has the functions in code that may return a random value.
+	returnsRandom map[ast.Node]bool
+	// changed is set if the current pass has added to random or returnsRandom.
+	changed bool
 }
 
-// findRandom returns state.Config.Random.
+// findRandom returns state.Config.Random: the package variables and fields to which initialization may give a random
+// value. A name maps to true if its type can hold a closure, which may have captured that value.
 func (d *digester) findRandom(p Program) map[string]bool {
 	f := &randomFlow{digester: d, state: p.State, code: d.initializers(p.New), random: map[types.Object]bool{},
-		returns: map[ast.Node]bool{}}
+		returnsRandom: map[ast.Node]bool{}}
 	for e := range gosource.Nodes[ast.Expr](d.initialization(p.New)...) {
 		if d.isFunctionValue(e) {
-			f.values = append(f.values, e)
+			f.funcValues = append(f.funcValues, e)
 		}
 	}
 
-	for f.grown = true; f.grown; {
-		f.grown = false
+	// Repeat until a pass marks nothing new.
+	for f.changed = true; f.changed; {
+		f.changed = false
 		for i := 0; i < len(f.code); i++ {
 			f.follow(f.code[i])
 		}
@@ -71,7 +79,7 @@ func (d *digester) findRandom(p Program) map[string]bool {
 	return names
 }
 
-// addFields adds the labels of the random fields of t, if it is a struct. label is its name.
+// addFields adds the random fields of t to names, as TYPE.FIELD, if t is a struct. label is the name of t.
 func (f *randomFlow) addFields(names map[string]bool, label string, t types.Type) {
 	s, isStruct := t.(*types.Struct)
 	for i := 0; isStruct && i < s.NumFields(); i++ {
@@ -92,19 +100,20 @@ func holdsCode(t types.Type) bool {
 	return false
 }
 
+// mark notes that a variable or field may hold a random value.
 func (f *randomFlow) mark(v *types.Var) {
-	// The state is saved, and its fields are followed one by one.
+	// A variable that holds the state is never marked: the state is saved, and its fields are followed one by one.
 	isState := types.Identical(gotypes.WithoutPointer(v.Type()), gotypes.WithoutPointer(f.state))
 	if !isState && !f.random[v.Origin()] {
 		f.random[v.Origin()] = true
-		f.grown = true
+		f.changed = true
 	}
 }
 
 func (f *randomFlow) markResults(function ast.Node) {
-	if !f.returns[function] {
-		f.returns[function] = true
-		f.grown = true
+	if !f.returnsRandom[function] {
+		f.returnsRandom[function] = true
+		f.changed = true
 	}
 }
 
@@ -119,7 +128,7 @@ func (f *randomFlow) signatureOf(n ast.Node) *types.Signature {
 	return nil
 }
 
-// markTarget marks the variable and the fields on the way to the place e.
+// markTarget marks the variable and the fields on the way to the target e, such as a and b in a.b[i].
 func (f *randomFlow) markTarget(e ast.Expr) {
 	switch e := gosource.Container(e).(type) {
 	case *ast.Ident:
@@ -134,7 +143,7 @@ func (f *randomFlow) markTarget(e ast.Expr) {
 	}
 }
 
-// follow marks what the statements of a declaration make random.
+// follow marks the variables, fields and results to which the statements of a declaration give a random value.
 func (f *randomFlow) follow(decl ast.Node) {
 	if signature := f.signatureOf(decl); signature != nil {
 		for result := range signature.Results().Variables() {
@@ -147,7 +156,7 @@ func (f *randomFlow) follow(decl ast.Node) {
 	ast.Inspect(decl, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.FuncLit:
-			return n == decl // another is followed if it is called
+			return n == decl // a nested literal is followed only if it is called
 		case *ast.AssignStmt, *ast.ValueSpec:
 			f.assign(gosource.Sides(n))
 		case *ast.RangeStmt:
@@ -169,6 +178,7 @@ func (f *randomFlow) follow(decl ast.Node) {
 	})
 }
 
+// assign marks each target that gets a random value, or that is indexed by a random key.
 func (f *randomFlow) assign(targets, values []ast.Expr) {
 	for i := 0; i < len(targets) && len(values) > 0; i++ {
 		index, isEntry := targets[i].(*ast.IndexExpr)
@@ -178,10 +188,12 @@ func (f *randomFlow) assign(targets, values []ast.Expr) {
 	}
 }
 
+// followCall adds a call's callees to f.code, and passes the marks between its arguments and their parameters.
 func (f *randomFlow) followCall(call *ast.CallExpr) {
 	callees, _ := f.calleesOf(call)
 	f.code = ordered.Add(f.code, slices.Concat(callees, f.callbacksOf(call))...)
 
+	// A random argument marks its parameter. A random parameter marks a buffer that the callee may have filled.
 	for _, callee := range callees {
 		params := f.signatureOf(callee).Params()
 		for i := 0; i < len(call.Args) && params.Len() > 0; i++ {
@@ -197,7 +209,7 @@ func (f *randomFlow) followCall(call *ast.CallExpr) {
 		return
 	}
 
-	// A library may store the value in a buffer, or in the receiver.
+	// A library may store the random value in a buffer, or in its receiver, unless that is a logger.
 	for _, arg := range call.Args {
 		if f.isBuffer(arg) {
 			f.markTarget(arg)
@@ -210,7 +222,7 @@ func (f *randomFlow) followCall(call *ast.CallExpr) {
 	}
 }
 
-// isBuffer reports whether an argument is a slice of bytes, or takes an address.
+// isBuffer reports whether a callee may write through an argument: it is a slice of bytes, or takes an address.
 func (f *randomFlow) isBuffer(arg ast.Expr) bool {
 	if unary, ok := ast.Unparen(arg).(*ast.UnaryExpr); ok {
 		return unary.Op == token.AND
@@ -224,8 +236,10 @@ func (f *randomFlow) calleesOf(call *ast.CallExpr) (callees []ast.Node, isSource
 	fun := ast.Unparen(call.Fun)
 	_, isLiteral := fun.(*ast.FuncLit)
 	candidates := []ast.Expr{fun}
-	if tv := f.Info.Types[fun]; f.FuncOf(fun) == nil && !isLiteral && tv.IsValue() { // any value of its type
-		candidates = slices.DeleteFunc(slices.Clone(f.values), func(value ast.Expr) bool {
+
+	// A call through a variable may run any function value of its type.
+	if tv := f.Info.Types[fun]; f.FuncOf(fun) == nil && !isLiteral && tv.IsValue() {
+		candidates = slices.DeleteFunc(slices.Clone(f.funcValues), func(value ast.Expr) bool {
 			return !types.Identical(f.Info.TypeOf(value), tv.Type.Underlying())
 		})
 	}
@@ -239,7 +253,7 @@ func (f *randomFlow) calleesOf(call *ast.CallExpr) (callees []ast.Node, isSource
 }
 
 // isSource reports whether the result of a library's function depends on the clock or on randomness. If that is
-// unknown, only the name of a key generator counts: any other edit of New could be refused by mistake.
+// unknown, only the name of a key generator counts: otherwise, a harmless edit of New could be refused.
 func (f *randomFlow) isSource(fn *types.Func) bool {
 	random := f.Effects.OfLibrary(effects.Randomness, fn)
 	return max(random, f.Effects.OfLibrary(effects.Clock, fn)) >= effects.Likely ||
@@ -275,12 +289,14 @@ func (f *randomFlow) isRandom(e ast.Expr) (random bool) {
 			v, isVariable := f.Info.Uses[n].(*types.Var)
 			random = random || isVariable && (f.random[v.Origin()] || v.Pkg().Path() == "crypto/rand")
 		case *ast.KeyValueExpr:
+			// A field's name as a key does not read the field.
 			key, _ := n.Key.(*ast.Ident)
 			if v, ok := f.Info.Uses[key].(*types.Var); ok && v.IsField() {
 				random = random || f.isRandom(n.Value)
 				return false
 			}
 		case *ast.SelectorExpr:
+			// The user's fields are tracked one by one, so the rest of their struct does not matter.
 			if v, ok := f.Info.Uses[n.Sel].(*types.Var); ok && v.IsField() && f.Owns(v.Pkg()) {
 				random = random || f.random[v.Origin()]
 				return false
@@ -289,8 +305,10 @@ func (f *randomFlow) isRandom(e ast.Expr) (random bool) {
 			random = random || f.capturesRandom(n)
 			return false
 		case *ast.CallExpr:
+			// For a declared function of the user's, only its results count. Any other call is also random if an
+			// operand is.
 			callees, isSource := f.calleesOf(n)
-			returnsRandom := func(callee ast.Node) bool { return f.returns[callee] }
+			returnsRandom := func(callee ast.Node) bool { return f.returnsRandom[callee] }
 			random = random || isSource || slices.ContainsFunc(slices.Concat(callees, f.callbacksOf(n)), returnsRandom)
 			return (len(callees) == 0 || f.Callee(n) == nil) && !random
 		}

@@ -14,15 +14,17 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// meansRename matches a tag that is meant to rename its field, also with a mistake.
-var meansRename = regexp.MustCompile(`(?i)\blockstep:\s*"?([^"]*[, ])?was\b`)
+// looksLikeRenameTag matches a tag that is meant to rename its field, as lockstep:"was=Attempts" does, even if it is
+// malformed.
+var looksLikeRenameTag = regexp.MustCompile(`(?i)\blockstep:\s*"?([^"]*[, ])?was\b`)
 
-// checkRenames refuses the tags of renamed fields that cannot work, and describes the others.
+// checkRenames handles the tags that give a field's former names, under which an upgrade looks for its saved data. It
+// refuses the tags that cannot work, and adds the others to the findings.
 func (a *Analysis) checkRenames(d *digester) {
 	former := map[*types.Var][]string{}
 	for node := range gosource.Nodes[*ast.StructType](a.Files...) {
 		s, _ := a.Info.TypeOf(node).(*types.Struct)
-		claims := map[string]*types.Var{} // by former name
+		claims := map[string]*types.Var{} // the field that has listed each former name
 		for i := 0; s != nil && i < s.NumFields(); i++ {
 			f, names := s.Field(i), a.formerNames(s, i, claims)
 			if names == nil {
@@ -46,7 +48,7 @@ func (a *Analysis) checkRenames(d *digester) {
 // none, or if it has refused the tag.
 func (a *Analysis) formerNames(s *types.Struct, i int, claims map[string]*types.Var) []string {
 	f, names := s.Field(i), rename.Former(reflect.StructTag(s.Tag(i)))
-	if names == nil && !meansRename.MatchString(s.Tag(i)) {
+	if names == nil && !looksLikeRenameTag.MatchString(s.Tag(i)) {
 		return nil
 	}
 

@@ -12,10 +12,18 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/state"
 )
 
-// describeRenames sets Renamed and HookRenames of state.Config. former has the fields with valid tags.
+// A hook is a marshaler and an unmarshaler by which an upgrade saves a value. Its encoder ignores the tag of a renamed
+// field, so the new unmarshaler would silently lose that field's data. This file finds the renamed fields that each
+// hook may encode, so that the upgrade can refuse such a rename.
+
+// describeRenames sets Renamed and HookRenames of state.Config. former has the former names of the fields with valid
+// tags.
 func (a *Analysis) describeRenames(d *digester, former map[*types.Var][]string) {
 	config := &a.found.Config
-	labels := map[*types.Var][]string{} // a field has one for each type that is defined as its struct
+
+	// A field has a label, TYPE.FIELD, for each type that is defined as its struct. TYPE is empty for an unnamed
+	// struct.
+	labels := map[*types.Var][]string{}
 	add := func(typeName string, t types.Type) {
 		for _, f := range gotypes.Fields(t) {
 			if f = f.Origin(); former[f] != nil {
@@ -52,23 +60,25 @@ func (a *Analysis) describeRenames(d *digester, former map[*types.Var][]string) 
 	}
 }
 
-// hookCode is a marshaler with the user's functions that it calls.
+// hookCode is a marshaler or unmarshaler, with the user's functions that it calls.
 type hookCode struct {
 	*Analysis
+	// code has the declarations of the method and of those functions.
 	code []ast.Node
-	// onlyJSON is set if it uses neither gob, nor XML, nor a library that may be an encoder.
+	// onlyJSON is set if the code uses neither gob, nor XML, nor a library that may be an encoder.
 	onlyJSON bool
-	// usesGob is set if it uses encoding/gob, which can restore the values of interfaces.
+	// usesGob is set if the code uses encoding/gob, which can restore the values of interfaces.
 	usesGob bool
 }
 
-// fieldsOfHook returns the fields that a marshaler and its callees name, or that an encoder may reach from their calls.
-// A hook's data need not lie in its value, or not where an upgrade can look.
+// fieldsOfHook returns the fields that a hook's method and its callees name, and the fields that an encoder may reach
+// from the arguments of their calls. It reads the code, and not the hook's type, since the encoded data need not lie in
+// the hook's value, or not where an upgrade can look.
 func (a *Analysis) fieldsOfHook(d *digester, hook *ast.FuncDecl) (fields []*types.Var) {
 	isFunction := func(n ast.Node) bool { _, ok := n.(*ast.FuncDecl); return ok }
 	h := &hookCode{Analysis: a, onlyJSON: true}
 	h.code = ordered.Closure(func(n ast.Node) []ast.Node {
-		return slices.DeleteFunc(slices.Clone(d.partOf(n).uses), func(n ast.Node) bool { return !isFunction(n) })
+		return slices.DeleteFunc(slices.Clone(d.hashNode(n).uses), func(n ast.Node) bool { return !isFunction(n) })
 	}, ast.Node(hook))
 
 	for _, used := range a.Uses(h.code...) {
@@ -82,14 +92,15 @@ func (a *Analysis) fieldsOfHook(d *digester, hook *ast.FuncDecl) (fields []*type
 		}
 	}
 
-	// The user's own function may pass an argument on to an encoder, as an interface or a type parameter.
+	// The arguments of all calls count, since even a function of the user's may pass one on to an encoder, as an
+	// interface or a type parameter.
 	var passed []types.Type
 	for call := range gosource.Nodes[*ast.CallExpr](h.code...) {
 		if a.Callee(call) == nil {
 			continue
 		}
 		for _, arg := range call.Args {
-			if !h.isPassedOn(arg) {
+			if !h.isForwarded(arg) {
 				passed = append(passed, a.Info.TypeOf(arg))
 			}
 		}
@@ -100,9 +111,9 @@ func (a *Analysis) fieldsOfHook(d *digester, hook *ast.FuncDecl) (fields []*type
 	return fields
 }
 
-// isPassedOn reports whether an argument is an interface parameter of a function that the hook only calls by its name.
-// The arguments of those calls then stand for it.
-func (h *hookCode) isPassedOn(arg ast.Expr) bool {
+// isForwarded reports whether an argument is an interface parameter of a function that the hook only calls directly.
+// The arguments of those calls then show its concrete types, so the parameter itself can be ignored.
+func (h *hookCode) isForwarded(arg ast.Expr) bool {
 	name, _ := arg.(*ast.Ident)
 	v, isVar := h.Info.Uses[name].(*types.Var)
 	if !isVar || !types.IsInterface(v.Type()) {
@@ -117,7 +128,7 @@ func (h *hookCode) isPassedOn(arg ast.Expr) bool {
 	})
 }
 
-// onlyCalls reports whether the hook never uses a function as a value.
+// onlyCalls reports whether the hook's code never uses the function as a value.
 func (h *hookCode) onlyCalls(function types.Object) bool {
 	for name, used := range h.Uses(h.code...) {
 		if f, isFunction := used.(*types.Func); isFunction && f.Origin() == function && !h.isCalled(name) {
@@ -128,7 +139,7 @@ func (h *hookCode) onlyCalls(function types.Object) bool {
 }
 
 // takesAnyType reports whether o is a function with an interface or a type parameter among its parameters, as an
-// encoder has. The methods of a generic container have their type arguments there.
+// encoder has. A generic container's methods do not match, since their parameters have the concrete type arguments.
 func takesAnyType(o types.Object) bool {
 	signature, isFunction := o.Type().Underlying().(*types.Signature)
 	if !isFunction {
@@ -139,7 +150,8 @@ func takesAnyType(o types.Object) bool {
 	})
 }
 
-// encodedParts returns the types into which an encoder looks from t. A type parameter stands for its type arguments.
+// encodedParts returns the types that an encoder visits directly within a t. A type parameter stands for its type
+// arguments.
 func (h *hookCode) encodedParts(t types.Type) (parts []types.Type) {
 	if parameter, isParameter := t.(*types.TypeParam); isParameter {
 		return h.typeArguments(parameter)
@@ -156,7 +168,7 @@ func (h *hookCode) encodedParts(t types.Type) (parts []types.Type) {
 	return gotypes.Parts(t)
 }
 
-// registeredWithGob returns the types that fit an interface, of those that the calls of gob.Register name directly.
+// registeredWithGob returns the types that are passed directly to gob.Register, and that implement an interface.
 func (a *Analysis) registeredWithGob(in *types.Interface) (registered []types.Type) {
 	for call := range gosource.Nodes[*ast.CallExpr](a.Files...) {
 		if name := a.CalleeName(call); name != "encoding/gob.Register" && name != "encoding/gob.RegisterName" {
@@ -169,8 +181,8 @@ func (a *Analysis) registeredWithGob(in *types.Interface) (registered []types.Ty
 	return registered
 }
 
-// encodedFields returns the fields of a struct that reflection can set, unless tags keep both the encoder and the
-// upgrade from them, as for a reference to the rest of the state.
+// encodedFields returns the fields of a struct that reflection can set. It omits a field whose tags hide it from both
+// JSON and the upgrade, as is usual for a reference to the rest of the state.
 func (h *hookCode) encodedFields(t types.Type) (fields []*types.Var) {
 	s, isStruct := t.Underlying().(*types.Struct)
 	for i := 0; isStruct && i < s.NumFields(); i++ {
@@ -183,8 +195,8 @@ func (h *hookCode) encodedFields(t types.Type) (fields []*types.Var) {
 	return fields
 }
 
-// typeArguments returns the types that the source gives to a type parameter. They may be parameters in turn. For a
-// function, only the hook's own calls count.
+// typeArguments returns the types with which the source instantiates a type parameter. They may be type parameters in
+// turn. For a generic function, only the calls in the hook's code count.
 func (h *hookCode) typeArguments(parameter *types.TypeParam) (arguments []types.Type) {
 	owner := h.genericOwner(parameter)
 	_, isFunction := owner.(*types.Func)
@@ -198,7 +210,8 @@ func (h *hookCode) typeArguments(parameter *types.TypeParam) (arguments []types.
 	return arguments
 }
 
-// genericOwner returns the type or function that has a type parameter. For that of a receiver, it is the type.
+// genericOwner returns the generic type or function that declares a type parameter. For a parameter in a method's
+// receiver, it returns the receiver's type.
 func (a *Analysis) genericOwner(parameter *types.TypeParam) types.Object {
 	for _, outer := range a.Enclosing(a.Definition(parameter.Obj())) {
 		switch outer := outer.(type) {

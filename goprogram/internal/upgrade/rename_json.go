@@ -10,21 +10,28 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// jsonChecker warns of the renamed fields whose names in JSON follow their names in Go.
+// jsonChecker warns of the renames that clients would notice. The tag of a renamed field only concerns the saved state.
+// So without a json tag, the field's name in arguments and results changes with its name in Go.
 type jsonChecker struct {
 	*Analysis
+	// former has the former names of each renamed field.
 	former map[*types.Var][]string
+	// warned has the fields that have had their warning.
 	warned map[*types.Var]bool
 
-	// method is being visited: its results if isResult is set, and otherwise its parameters.
-	method   *types.Func
+	// method is the update, query or property whose types are being visited.
+	method *types.Func
+	// isResult is set while results are visited, and not while parameters are.
 	isResult bool
-	seen     map[types.Type]bool
+	// seen has the types that were visited with the current value of isResult.
+	seen map[types.Type]bool
 }
 
 // checkJSONNames warns of each rename that changes what clients send or get.
 func (a *Analysis) checkJSONNames(former map[*types.Var][]string) {
 	c := &jsonChecker{Analysis: a, former: former, warned: map[*types.Var]bool{}}
+
+	// A field gets one warning. Results come first, since a change there also refuses the upgrade.
 	for _, c.isResult = range []bool{true, false} {
 		c.seen = map[types.Type]bool{}
 		for _, c.method = range a.Methods {
@@ -39,6 +46,7 @@ func (a *Analysis) checkJSONNames(former map[*types.Var][]string) {
 	}
 }
 
+// visit checks the fields that the JSON of a t has. It stops at a type with a marshaler of its own.
 func (c *jsonChecker) visit(t types.Type) {
 	for _, t := range gotypes.WithElements(t) {
 		hasOwnJSON := (c.isResult && gotypes.HasMarshaler(t)) || (!c.isResult && gotypes.Unmarshaler(t) != nil)
@@ -55,6 +63,7 @@ func (c *jsonChecker) visit(t types.Type) {
 	}
 }
 
+// visitField checks a field with the given json tag, and the types in it.
 func (c *jsonChecker) visitField(f *types.Var, tag string) {
 	if tag == "-" {
 		return
@@ -71,12 +80,14 @@ func (c *jsonChecker) visitField(f *types.Var, tag string) {
 		return
 	}
 
-	// An argument with an unknown field fails, so only a changed result refuses the upgrade.
+	// A call whose argument has an unknown field fails visibly, so only a changed result refuses the upgrade.
 	verb, flag := "send", ""
 	if c.isResult {
 		verb = "get"
 		flag = ", and upgrade with --accept broken-clients"
 	}
+
+	// Clients knew the field by its first exported former name, if it had any.
 	exported := slices.IndexFunc(former, token.IsExported)
 	switch {
 	case exported < 0 && f.Exported() && c.isResult:

@@ -12,6 +12,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/state"
 )
 
+// Findings.Retention lists which fields, hooks and variables an upgrade keeps, as far as the source shows. The module
+// carries it in a section, so that readers can compare two versions without running them.
+
 // noteRetention adds a type of the state to Findings.Retention, if it is a struct of the user's.
 func (c *stateChecker) noteRetention(t types.Type) {
 	s, isStruct := t.Underlying().(*types.Struct)
@@ -29,8 +32,9 @@ func (c *stateChecker) noteRetention(t types.Type) {
 	}
 }
 
-// noteHooks adds the user's possible hooks to Findings.Retention. It takes those of all types, since one may be reached
-// only through an interface or another marshaler, and a new field can make an upgrade begin to call it.
+// noteHooks adds a hash of each possible hook of the user's to Findings.Retention. It takes the hooks of all types, and
+// not only of the state's: a hook may be reached only through an interface or another marshaler, and a new field can
+// make an upgrade begin to call it.
 func (a *Analysis) noteHooks(d *digester) {
 	marshalers := map[ast.Node][]ast.Node{} // by the declaration of their type
 	hooks := map[string][]ast.Node{}
@@ -48,8 +52,9 @@ func (a *Analysis) noteHooks(d *digester) {
 		}
 	}
 
-	// A hook reaches the marshalers of the types that it uses by reflection, as in json.Marshal.
-	uses := func(n ast.Node) []ast.Node { return slices.Concat(d.partOf(n).uses, marshalers[n]) }
+	// The hash also covers the marshalers of the types that a hook uses, which an encoder such as json.Marshal calls by
+	// reflection.
+	uses := func(n ast.Node) []ast.Node { return slices.Concat(d.hashNode(n).uses, marshalers[n]) }
 	a.found.Retention.Hooks = map[string]string{}
 	for name, methods := range hooks {
 		a.found.Retention.Hooks[name] = d.hash(ordered.Closure(uses, methods...), "")

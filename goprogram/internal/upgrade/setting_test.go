@@ -10,7 +10,7 @@ import (
 // enumsOf returns the enumerations of a program with these declarations.
 func enumsOf(t *testing.T, source string) []state.Enum {
 	f := newFixture(t, sample{"m", "package app; func New() *T { return nil }; type N int\n" + source})
-	return (&Analysis{Source: f.Source, Program: f.program()}).numberedTypes()
+	return (&Analysis{Source: f.Source, Program: f.program()}).findEnums()
 }
 
 func TestSettings(t *testing.T) {

@@ -15,26 +15,36 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// A comparison is mostly a function literal inside a method, where an upgrade cannot call it. This file restates it as
-// an expression that needs only the scope of its file.
+// An upgrade tests whether a sorted slice is still in order under the new version's comparison. But a comparison is
+// mostly a function literal inside a method, where the upgrade cannot call it. This file lifts it out: it rewrites the
+// comparison as an expression that needs only the scope of its file, and that the build compiles into the module.
 
-// Sorter describes a state.Sorter.
+// Sorter has the source text from which the build generates a state.Sorter.
 type Sorter struct {
-	// File has the comparison.
+	// File is the file with the comparison.
 	File *ast.File
 	// Imports has the packages that Items and Less use, under their names in File.
 	Imports []*types.PkgName
-	// Items and Less are expressions. Each is "nil" if the comparison cannot be restated.
-	Items, Less string
+	// Items is the expression for a nil slice of the sorted type, or "nil" if that type cannot be named.
+	Items string
+	// Less is the expression for state.Sorter.Less, or "nil" if the comparison cannot be lifted.
+	Less string
 
-	// The other fields are as in state.Sorter.
-	Package, Owner, Field, Hash string
-	Heap                        bool
+	// Package is the import path of the struct that has the sorted field.
+	Package string
+	// Owner is the name of that struct.
+	Owner string
+	// Field is the name of the sorted field.
+	Field string
+	// Hash identifies the comparison's code.
+	Hash string
+	// Heap is set if the slices may be binary heaps, and are tested as such.
+	Heap bool
 }
 
-// Sorters returns the comparisons by which the source orders the fields of its structs. state is as in Program.
+// Sorters returns the comparisons by which the source orders the fields of its structs. state is Program.State.
 func (s *Source) Sorters(state types.Type) (all []Sorter) {
-	owners := map[*types.Var][]*types.TypeName{} // one type may be defined as another
+	owners := map[*types.Var][]*types.TypeName{} // after "type b a", both types have the same fields
 	for field, owner := range s.namedFields() {
 		owners[field] = append(owners[field], owner)
 	}
@@ -45,14 +55,15 @@ func (s *Source) Sorters(state types.Type) (all []Sorter) {
 				pkg: s.PackageAt(found.call.Pos()).Types}
 			sorter := Sorter{File: l.file, Package: owner.Pkg().Path(), Owner: owner.Name(), Field: found.field.Name(),
 				Hash: found.hash, Heap: found.form == byHeapMethod}
-			sorter.Items = l.checked("(" + l.typeText(s.Info.TypeOf(found.items)) + ")(nil)")
+			sorter.Items = l.validOrNil("(" + l.typeText(s.Info.TypeOf(found.items)) + ")(nil)")
 			sorter.Less = "nil"
 			if sorter.Items != "nil" {
-				sorter.Less = l.checked(l.less())
+				sorter.Less = l.validOrNil(l.less())
 			}
 			sorter.Imports = l.imports
 
-			// A method call or a predicate alone is too weak a sign of an order to refuse an upgrade without a test.
+			// A changed sorter without Less refuses an upgrade untested. A method call or a predicate alone is too weak
+			// a sign of an order for that.
 			if sorter.Less != "nil" || found.form < byMethod {
 				all = append(all, sorter)
 			}
@@ -61,19 +72,25 @@ func (s *Source) Sorters(state types.Type) (all []Sorter) {
 	return all
 }
 
-// lifter restates one sorting.
+// lifter rewrites the comparison of one sorting as an expression outside its function.
 type lifter struct {
 	*Source
 	sorting
-	state, owner types.Type
-	file         *ast.File
-	pkg          *types.Package
-	imports      []*types.PkgName
+	// state is the type that New returns.
+	state types.Type
+	// owner is the struct that has the sorted field.
+	owner types.Type
+	// file is the file with the comparison.
+	file *ast.File
+	// pkg is the package of that file.
+	pkg *types.Package
+	// imports collects the packages that the lifted expressions use.
+	imports []*types.PkgName
 }
 
-// checked returns text if it is a valid expression outside the functions of the file, and otherwise "nil". So the
-// result compiles, whatever the comparison is like.
-func (l *lifter) checked(text string) string {
+// validOrNil returns text if it is a valid expression outside the functions of the file, and otherwise "nil". So the
+// module compiles, whatever the comparison is like. It adds the packages that text uses to l.imports.
+func (l *lifter) validOrNil(text string) string {
 	e, err := parser.ParseExpr(text)
 	info := &types.Info{Uses: map[*ast.Ident]types.Object{}}
 	hasDotImport := slices.ContainsFunc(l.file.Imports, func(i *ast.ImportSpec) bool { return i.Name.String() == "." })
@@ -89,6 +106,7 @@ func (l *lifter) checked(text string) string {
 	return text
 }
 
+// typeText returns t as the file would write it, with its names for imported packages.
 func (l *lifter) typeText(t types.Type) string {
 	return types.TypeString(t, func(p *types.Package) string {
 		if p == l.pkg {
@@ -103,7 +121,8 @@ func (l *lifter) typeText(t types.Type) string {
 	})
 }
 
-// less returns the expression for state.Sorter.Less, or "".
+// less returns the expression for state.Sorter.Less, or "" if the comparison cannot be lifted. That function gets the
+// state, the field's struct and a slice, and returns a function that compares two of the slice's items by index.
 func (l *lifter) less() string {
 	const pair = "return func(i, j int) bool { return %s }"
 	var body string
@@ -111,22 +130,24 @@ func (l *lifter) less() string {
 	case natural, byMethod, byHeapMethod, bySearch:
 		body = fmt.Sprintf(pair, l.keyComparison())
 	default:
-		bindings, by, ok := l.restate()
+		bindings, comparison, ok := l.liftComparison()
 		if !ok {
 			return ""
 		}
 		switch body = bindings; l.form {
 		case byIndexes:
-			body += "return " + by
+			body += "return " + comparison
 		case byInterface:
-			body += "return " + by + ".Less"
+			body += "return " + comparison + ".Less"
 		case byItems:
-			// The declared type instantiates a generic function.
+			// A variable with the declared type instantiates a generic function, such as cmp.Compare.
 			params := l.Info.TypeOf(l.call.Fun).(*types.Signature).Params()
 			signature := params.At(params.Len() - 1).Type().(*types.Signature)
 			item, second := signature.Params().At(0).Type(), signature.Params().At(1).Type()
-			body += fmt.Sprintf("var lockstepCompare func(%s, %s) int = %s\n", l.typeText(item), l.typeText(second), by)
-			body += fmt.Sprintf(pair, "lockstepCompare(lockstepItems[i], lockstepItems[j]"+l.key(item, second)+") < 0")
+			body += fmt.Sprintf("var lockstepCompare func(%s, %s) int = %s\n",
+				l.typeText(item), l.typeText(second), comparison)
+			body += fmt.Sprintf(pair,
+				"lockstepCompare(lockstepItems[i], lockstepItems[j]"+l.keySelectors(item, second)+") < 0")
 		}
 	}
 
@@ -134,17 +155,17 @@ func (l *lifter) less() string {
 		"lockstepItems := lockstepSlice.(%s)\n_ = lockstepItems\n%s\n}", l.typeText(l.Info.TypeOf(l.items)), body)
 }
 
-// keyComparison returns the test of the items i and j for the forms that compare by < or by a method.
+// keyComparison returns the test of the items i and j, for the forms that compare by < or by a method.
 func (l *lifter) keyComparison() string {
 	first, second := "lockstepItems[i]"+l.keyPath, "lockstepItems[j]"+l.keyPath
 	if l.isDescending {
 		first, second = second, first
 	}
-	if l.by == nil {
+	if l.comparison == nil {
 		return first + " < " + second
 	}
 
-	method := l.FuncOf(l.by)
+	method := l.FuncOf(l.comparison)
 	test := first + "." + method.Name() + "(" + second + ")"
 	if results := method.Signature().Results(); results.Len() == 1 &&
 		gotypes.IsBasicWith(results.At(0).Type(), types.IsInteger) {
@@ -153,30 +174,33 @@ func (l *lifter) keyComparison() string {
 	return test
 }
 
-// restate returns the comparison with lockstepItems in place of the slice, and the declarations of its other local
-// variables. ok is false if one of them is neither the field's struct nor the state.
-func (l *lifter) restate() (bindings, by string, ok bool) {
-	items := l.text(l.items)
+// liftComparison returns the comparison's text with lockstepItems in place of the slice, and the declarations of the
+// other local variables that it captures. ok is false if such a variable is neither the field's struct nor the state.
+func (l *lifter) liftComparison() (bindings, comparison string, ok bool) {
+	// Count the mentions of the slice, and collect the other captured variables.
+	items := l.sourceText(l.items)
 	itemsRoot, _ := l.VariableOf(l.items)
 	replaced := 0
 	var free []types.Object
-	ast.Inspect(l.by, func(n ast.Node) bool {
+	ast.Inspect(l.comparison, func(n ast.Node) bool {
 		e, isExpr := n.(ast.Expr)
 		if !isExpr {
 			return true
 		}
-		if root, _ := l.VariableOf(e); root != nil && l.Info.Uses[root] == l.Info.Uses[itemsRoot] && l.text(e) == items {
+		root, _ := l.VariableOf(e)
+		if root != nil && l.Info.Uses[root] == l.Info.Uses[itemsRoot] && l.sourceText(e) == items {
 			replaced++
 			return false
 		}
 
 		id, _ := e.(*ast.Ident)
-		if o := l.Info.Uses[id]; o != nil && isDeclaredInFunction(o) && !gosource.Has(l.by, o.Pos()) {
+		if o := l.Info.Uses[id]; o != nil && isDeclaredInFunction(o) && !gosource.Has(l.comparison, o.Pos()) {
 			free = ordered.Add(free, o)
 		}
 		return true
 	})
 
+	// A captured variable is identified by its type alone.
 	for _, o := range free {
 		var value string
 		switch t := l.typeText(o.Type()); {
@@ -192,12 +216,15 @@ func (l *lifter) restate() (bindings, by string, ok bool) {
 		bindings += o.Name() + " := " + value + "\n"
 	}
 
-	if by = l.text(l.by); replaced == 0 {
-		return bindings, by, true
+	if comparison = l.sourceText(l.comparison); replaced == 0 {
+		return bindings, comparison, true
 	}
-	// The same text may also stand in a string, or for another variable.
+
+	// The slice is replaced in the text. The same text may also stand in a string, or for another variable, so the
+	// number of matches must equal the number of mentions.
 	mention := regexp.MustCompile(`(^|[^\w.])` + regexp.QuoteMeta(items) + `($|\W)`)
-	return bindings, mention.ReplaceAllString(by, "${1}lockstepItems${2}"), len(mention.FindAllString(by, -1)) == replaced
+	return bindings, mention.ReplaceAllString(comparison, "${1}lockstepItems${2}"),
+		len(mention.FindAllString(comparison, -1)) == replaced
 }
 
 // isDeclaredInFunction reports whether a function declares o.
@@ -206,17 +233,18 @@ func isDeclaredInFunction(o types.Object) bool {
 	return !isImport && o.Pkg() != nil && o.Parent() != nil && o.Parent() != o.Pkg().Scope()
 }
 
-func (l *lifter) text(e ast.Expr) string {
+func (l *lifter) sourceText(e ast.Expr) string {
 	var b strings.Builder
 	_ = printer.Fprint(&b, l.Fset, e) // a Builder does not fail
 	return b.String()
 }
 
-// key returns the selectors, such as ".price", that lead from an item to the key for which slices.BinarySearchFunc
-// looks. That is the only field of the key's type which the comparison reads. It returns "" if there is no such field.
-func (l *lifter) key(item, key types.Type) string {
-	var code ast.Node = l.by
-	if decl := l.FuncDecl(l.FuncOf(l.by)); decl != nil {
+// keySelectors returns the selectors, such as ".price", that lead from an item to the key for which
+// slices.BinarySearchFunc looks. The key is the only field of the key's type that the comparison reads. The result is
+// "" if there is no single such field, or if the key is a whole item.
+func (l *lifter) keySelectors(item, keySelectors types.Type) string {
+	var code ast.Node = l.comparison
+	if decl := l.FuncDecl(l.FuncOf(l.comparison)); decl != nil {
 		code = decl
 	}
 
@@ -224,11 +252,11 @@ func (l *lifter) key(item, key types.Type) string {
 	for selector := range gosource.Nodes[*ast.SelectorExpr](code) {
 		root, _ := l.VariableOf(selector)
 		v := l.localVariable(root)
-		if v != nil && types.Identical(v.Type(), item) && types.Identical(l.Info.TypeOf(selector), key) {
-			paths = ordered.Add(paths, strings.TrimPrefix(l.text(selector), root.Name))
+		if v != nil && types.Identical(v.Type(), item) && types.Identical(l.Info.TypeOf(selector), keySelectors) {
+			paths = ordered.Add(paths, strings.TrimPrefix(l.sourceText(selector), root.Name))
 		}
 	}
-	if len(paths) != 1 || types.Identical(item, key) {
+	if len(paths) != 1 || types.Identical(item, keySelectors) {
 		return ""
 	}
 	return paths[0]

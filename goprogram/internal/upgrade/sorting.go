@@ -10,19 +10,26 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// This file finds the calls that sort or search the slices in a field.
+// If a new version changes the comparison by which a slice in the state is sorted, the saved slice may be out of order.
+// This file finds the calls that sort or search the slices in a field, and hashes their comparisons, so that an upgrade
+// notices such a change.
 
-// sorting is one way in which the source orders a field.
+// sorting is one order in which the source keeps the slices in a field.
 type sorting struct {
 	field *types.Var
-	call  *ast.CallExpr
-	form  sortingForm
-	// items is the slice, and by the comparison: a function, a sort.Interface, a method, or nil for <.
-	items, by ast.Expr
-	hash      string
+	// call is the call that sorts, searches or compares.
+	call *ast.CallExpr
+	form sortingForm
+	// items is the expression for the slice.
+	items ast.Expr
+	// comparison is a function, a sort.Interface or a method's selector. It is nil for <.
+	comparison ast.Expr
+	// hash identifies the order. It changes with the code of the comparison.
+	hash string
 
-	// These are set only for the form bySearch. keyPath has the selectors from an item to its key, such as ".price".
-	keyPath      string
+	// keyPath has the selectors from an item to its key, such as ".price". It is set only for the form bySearch.
+	keyPath string
+	// isDescending is set if a search relies on a descending order. It is set only for the form bySearch.
 	isDescending bool
 }
 
@@ -30,16 +37,24 @@ type sorting struct {
 type sortingForm int
 
 const (
-	natural      sortingForm = iota + 1 // by <
-	byIndexes                           // as in sort.Slice
-	byItems                             // as in slices.SortFunc; the second may be only an item's key
-	byInterface                         // as in sort.Sort
-	byMethod                            // by a method of the items, in a loop of the user's
-	byHeapMethod                        // likewise, if that loop may keep a heap
-	bySearch                            // as in sort.Search, by < or a method
+	// natural compares by <, as slices.Sort does.
+	natural sortingForm = iota + 1
+	// byIndexes compares by a function of two indexes, as sort.Slice does.
+	byIndexes
+	// byItems compares by a function of two items, as slices.SortFunc does. In a search, the second may be only a key.
+	byItems
+	// byInterface compares by a sort.Interface, as sort.Sort does.
+	byInterface
+	// byMethod compares by a method of the items, in a loop of the user's. It and the later forms are only weak signs
+	// of an order.
+	byMethod
+	// byHeapMethod is like byMethod, for a loop that may keep a heap.
+	byHeapMethod
+	// bySearch compares by < or by a method, in the predicate of sort.Search or sort.Find.
+	bySearch
 )
 
-// sortingFunctions take the slice first, and any comparison last.
+// sortingFunctions has the standard functions that sort or search. Each takes the slice first, and any comparison last.
 var sortingFunctions = map[string]sortingForm{
 	"slices.Sort": natural, "slices.BinarySearch": natural, "sort.Ints": natural, "sort.Strings": natural,
 	"sort.Float64s": natural, "sort.SearchInts": natural, "sort.SearchStrings": natural, "sort.SearchFloat64s": natural,
@@ -57,10 +72,10 @@ func (d *digester) sortings() (all []sorting) {
 	}
 
 	for call := range gosource.Nodes[*ast.CallExpr](d.Files...) {
-		if s, ok := d.sortingIn(call); ok {
-			for _, s.field = range d.fieldsBehind(s.items) {
+		if s, ok := d.librarySorting(call); ok {
+			for _, s.field = range d.fieldsHolding(s.items) {
 				if s.form == byIndexes || s.form == byItems {
-					s.hash = d.hashComparison(s.by, s.field)
+					s.hash = d.hashComparison(s.comparison, s.field)
 				}
 				add(s)
 			}
@@ -69,15 +84,16 @@ func (d *digester) sortings() (all []sorting) {
 
 	for call := range gosource.Nodes[*ast.CallExpr](d.Files...) {
 		if s, ok := d.searchSorting(call); ok {
-			for _, s.field = range d.fieldsBehind(s.items) {
+			for _, s.field = range d.fieldsHolding(s.items) {
 				add(s)
 			}
 		}
 	}
 
-	// A function that sorts or searches may call the items' method too, and in any direction. A search by a key
-	// says nothing about that method.
-	isByKey := func(s sorting) bool { return s.form == bySearch && s.by == nil }
+	// A call of the items' method counts only for a field without an order so far. A function that sorts or searches
+	// may call that method too, and in any direction. A search by a key says nothing about the method, so it does not
+	// exclude it.
+	isByKey := func(s sorting) bool { return s.form == bySearch && s.comparison == nil }
 	byFunction := slices.DeleteFunc(slices.Clone(all), isByKey)
 	for call := range gosource.Nodes[*ast.CallExpr](d.Files...) {
 		for _, s := range d.methodSortings(call) {
@@ -89,9 +105,9 @@ func (d *digester) sortings() (all []sorting) {
 	return all
 }
 
-// sortingIn returns the sorting of a call of one of sortingFunctions, without its field. The hash of a function
-// depends on the field, and is left out too.
-func (d *digester) sortingIn(call *ast.CallExpr) (s sorting, ok bool) {
+// librarySorting returns the sorting of a call of one of sortingFunctions, without sorting.field. For the forms with a
+// function, the caller must also set the hash, which depends on the field.
+func (d *digester) librarySorting(call *ast.CallExpr) (s sorting, ok bool) {
 	s = sorting{call: call, form: sortingFunctions[d.CalleeName(call)], hash: "natural"}
 	if s.form == 0 {
 		return s, false
@@ -100,40 +116,42 @@ func (d *digester) sortingIn(call *ast.CallExpr) (s sorting, ok bool) {
 
 	switch s.form {
 	case byIndexes, byItems:
-		s.by = d.soleValue(call.Args[len(call.Args)-1])
+		s.comparison = d.singleValue(call.Args[len(call.Args)-1])
 	case byInterface:
-		// A field that is a sort.Interface itself is tested without help.
-		s.by = s.items
-		hashes := []string{d.hashCode(s.by)}
+		// Unwrap an argument such as sort.Reverse(byPrice(s.bids)) down to the slice. A field that is a sort.Interface
+		// itself yields no sorting, since an upgrade can call its Less directly.
+		s.comparison = s.items
+		hashes := []string{d.hashCode(s.comparison)}
 		for wrapper, ok := s.items.(*ast.CallExpr); ok && len(wrapper.Args) == 1; wrapper, ok = s.items.(*ast.CallExpr) {
 			if !d.Info.Types[wrapper.Fun].IsType() && d.CalleeName(wrapper) != "sort.Reverse" {
 				break
 			}
 			if less := gotypes.Hook(d.Info.TypeOf(wrapper), "Less"); less != nil {
-				hashes = append(hashes, d.hashOf(less))
+				hashes = append(hashes, d.hashFunction(less))
 			}
 			s.items = ast.Unparen(wrapper.Args[0])
 		}
 		s.hash = shortHash(hashes)
-		return s, s.items != s.by
+		return s, s.items != s.comparison
 	}
 	return s, true
 }
 
-// soleValue returns the value of e if that is a local variable with only one, and otherwise e.
-func (s *Source) soleValue(e ast.Expr) ast.Expr {
-	if v := s.localVariable(e); v != nil && len(s.valuesOf(v)) == 1 && v.Kind() == types.LocalVar {
-		return s.valuesOf(v)[0]
+// singleValue returns the value of e if e is a local variable that is assigned only once, and otherwise e.
+func (s *Source) singleValue(e ast.Expr) ast.Expr {
+	if v := s.localVariable(e); v != nil && len(s.assignedValues(v)) == 1 && v.Kind() == types.LocalVar {
+		return s.assignedValues(v)[0]
 	}
 	return e
 }
 
-// hashComparison is like hashCode, but also covers the functions that e takes from fields, parameters and local
-// variables, and the values of the other local variables that it captures, as far as they apply to the field.
+// hashComparison returns the hash of the comparison e for one field. It is like hashCode, but also covers what e
+// captures: the functions in fields, parameters and local variables, and the values of local numbers and flags. If a
+// helper sorts several fields, only the values for this field count.
 func (d *digester) hashComparison(e ast.Expr, field *types.Var) string {
 	var hashes []string
-	behind := func(e ast.Expr) []ast.Expr { return d.valuesBehind(e, field) }
-	for _, code := range ordered.Closure(behind, e) {
+	captured := func(e ast.Expr) []ast.Expr { return d.capturedValues(e, field) }
+	for _, code := range ordered.Closure(captured, e) {
 		if code == e || d.localVariable(code) == nil { // a variable only passes its values on
 			hashes = ordered.Add(hashes, d.hashCode(code))
 		}
@@ -145,12 +163,12 @@ func (d *digester) hashComparison(e ast.Expr, field *types.Var) string {
 	return shortHash(hashes)
 }
 
-// constantArguments returns the constants that calls pass for the field, in the plain parameters that e captures.
-// Such a number or flag may give the direction.
+// constantArguments returns a text such as "descending=true" for each constant that reaches a parameter which e
+// captures, in the calls that concern the field. Such a number or flag may give the direction.
 func (s *Source) constantArguments(e ast.Expr, field *types.Var) (texts []string) {
 	passed := func(argument ast.Expr) []ast.Expr {
 		if v := s.localVariable(argument); v != nil {
-			return s.valuesFor(v, field)
+			return s.valuesForField(v, field)
 		}
 		return nil
 	}
@@ -160,7 +178,7 @@ func (s *Source) constantArguments(e ast.Expr, field *types.Var) (texts []string
 		if !isVariable || v.Kind() != types.ParamVar || gosource.Has(e, v.Pos()) {
 			continue
 		}
-		for _, argument := range ordered.Closure(passed, s.valuesFor(v, field)...) {
+		for _, argument := range ordered.Closure(passed, s.valuesForField(v, field)...) {
 			if value := s.Info.Types[argument].Value; value != nil {
 				texts = append(texts, v.Name()+"="+value.ExactString())
 			}
@@ -170,8 +188,9 @@ func (s *Source) constantArguments(e ast.Expr, field *types.Var) (texts []string
 	return slices.Compact(texts)
 }
 
-// valuesBehind returns the values of the functions and plain local variables that e uses, and does not declare.
-func (s *Source) valuesBehind(e ast.Expr, field *types.Var) (values []ast.Expr) {
+// capturedValues returns the values of the variables and fields that e uses but does not declare, if they are
+// functions, or local variables of a basic type. Package variables are left to hashCode.
+func (s *Source) capturedValues(e ast.Expr, field *types.Var) (values []ast.Expr) {
 	for _, o := range s.Uses(e) {
 		v, isVariable := o.(*types.Var)
 		if !isVariable || v.Kind() == types.PackageVar || gosource.Has(e, v.Pos()) {
@@ -181,15 +200,16 @@ func (s *Source) valuesBehind(e ast.Expr, field *types.Var) (values []ast.Expr) 
 		// A number or flag may give the direction.
 		isPlain := v.Kind() == types.LocalVar && gotypes.Is[*types.Basic](v.Type())
 		if isPlain || gotypes.Is[*types.Signature](v.Type()) {
-			values = append(values, s.valuesFor(v, field)...)
+			values = append(values, s.valuesForField(v, field)...)
 		}
 	}
 	return values
 }
 
-// valuesFor is like valuesOf. If v is a parameter, and some calls pass the field, it leaves out the other calls.
-func (s *Source) valuesFor(v, field *types.Var) []ast.Expr {
-	isField := func(e ast.Expr) bool { return slices.Contains(s.fieldsBehind(e), field) }
+// valuesForField is like assignedValues. If v is a parameter, and some calls also pass the field, it leaves out the
+// arguments of the other calls. So order(s.bids, true) and order(s.asks, false) stay apart.
+func (s *Source) valuesForField(v, field *types.Var) []ast.Expr {
+	isField := func(e ast.Expr) bool { return slices.Contains(s.fieldsHolding(e), field) }
 	callOf := func(value ast.Expr) *ast.CallExpr { call, _ := s.Parent(value).(*ast.CallExpr); return call }
 	passesField := func(value ast.Expr) bool {
 		call := callOf(value)
@@ -200,14 +220,15 @@ func (s *Source) valuesFor(v, field *types.Var) []ast.Expr {
 		return slices.ContainsFunc(call.Args, isField) || (isMethod && isField(method.X))
 	}
 
-	values := s.valuesOf(v)
+	values := s.assignedValues(v)
 	if !slices.ContainsFunc(values, passesField) {
 		return values
 	}
 	return slices.DeleteFunc(values, func(value ast.Expr) bool { return callOf(value) != nil && !passesField(value) })
 }
 
-// methodSortings returns the sortings of a call such as x.Less(s.f[i]).
+// methodSortings returns the sortings that a call such as x.Less(s.f[i]) suggests: the user's own loop may keep the
+// field in order.
 func (d *digester) methodSortings(call *ast.CallExpr) (all []sorting) {
 	method := d.Callee(call)
 	selector, isMethod := call.Fun.(*ast.SelectorExpr)
@@ -216,14 +237,17 @@ func (d *digester) methodSortings(call *ast.CallExpr) (all []sorting) {
 		return nil
 	}
 
-	left, right := d.sliceAround(selector.X), d.sliceAround(call.Args[0])
+	left, right := d.sliceOfItem(selector.X), d.sliceOfItem(call.Args[0])
 	for _, items := range []ast.Expr{left, right} {
 		if items == nil || gotypes.Hook(d.Info.TypeOf(items), "Less") != nil {
 			continue
 		}
-		for _, field := range d.fieldsBehind(items) {
-			s := sorting{field: field, call: call, form: byMethod, items: items, by: selector, hash: d.hashCode(selector.Sel)}
+		for _, field := range d.fieldsHolding(items) {
+			s := sorting{field: field, call: call, form: byMethod, items: items, comparison: selector,
+				hash: d.hashCode(selector.Sel)}
 			all = append(all, s)
+
+			// A comparison of two items may also keep a heap.
 			if left != nil && right != nil {
 				s.form = byHeapMethod
 				s.hash += " heap"
@@ -234,8 +258,8 @@ func (d *digester) methodSortings(call *ast.CallExpr) (all []sorting) {
 	return all
 }
 
-// sliceAround returns the slice of which e is an item, by an index or as the value of a range loop, or nil.
-func (s *Source) sliceAround(e ast.Expr) (slice ast.Expr) {
+// sliceOfItem returns the slice of which e is an item, by an index or as the value of a range loop, or nil.
+func (s *Source) sliceOfItem(e ast.Expr) (slice ast.Expr) {
 	if index, ok := ast.Unparen(e).(*ast.IndexExpr); ok {
 		slice = index.X
 	} else if v := s.localVariable(e); v != nil {
@@ -250,9 +274,9 @@ func (s *Source) sliceAround(e ast.Expr) (slice ast.Expr) {
 	return slice
 }
 
-// fieldsBehind returns the fields that hold the slice e: it is one or an element of one, or a local variable or
-// parameter that is taken from one or stored in one.
-func (s *Source) fieldsBehind(e ast.Expr) (fields []*types.Var) {
+// fieldsHolding returns the fields that hold the slice e. e may be a field, an element of a field, or a local variable
+// or parameter that is read from a field or stored in one.
+func (s *Source) fieldsHolding(e ast.Expr) (fields []*types.Var) {
 	aliases := func(e ast.Expr) []ast.Expr {
 		switch e := e.(type) {
 		case *ast.StarExpr:
@@ -265,7 +289,7 @@ func (s *Source) fieldsBehind(e ast.Expr) (fields []*types.Var) {
 			}
 		}
 		if v := s.localVariable(e); v != nil {
-			return append(s.valuesOf(v), s.targetsOf(v)...)
+			return append(s.assignedValues(v), s.fieldsAssignedFrom(v)...)
 		}
 		return nil
 	}
@@ -287,9 +311,9 @@ func (s *Source) localVariable(e ast.Expr) *types.Var {
 	return nil
 }
 
-// valuesOf returns the expressions that the source gives to a variable, field or parameter. For the value of a range
-// loop, it returns the container.
-func (s *Source) valuesOf(v *types.Var) (values []ast.Expr) {
+// assignedValues returns the expressions that the source assigns or passes to a variable, field or parameter. For the
+// value of a range loop, it returns the container.
+func (s *Source) assignedValues(v *types.Var) (values []ast.Expr) {
 	for _, id := range append([]*ast.Ident{s.Definition(v)}, s.References(v)...) {
 		if id == nil {
 			continue
@@ -338,8 +362,9 @@ func (s *Source) argumentsOf(v *types.Var, fn *types.Func) (arguments []ast.Expr
 	return arguments
 }
 
-// targetsOf returns the fields, or their elements, in which the source stores the slice v, also with more items.
-func (s *Source) targetsOf(v *types.Var) (targets []ast.Expr) {
+// fieldsAssignedFrom returns the fields, or their elements, in which the source stores the slice v, or the result of
+// slices.Insert on it.
+func (s *Source) fieldsAssignedFrom(v *types.Var) (targets []ast.Expr) {
 	for _, id := range s.References(v) {
 		var value ast.Expr = id
 		if call, ok := s.Parent(id).(*ast.CallExpr); ok && s.CalleeName(call) == "slices.Insert" && call.Args[0] == value {

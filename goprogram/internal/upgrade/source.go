@@ -9,7 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
 )
 
-// Source is the code to analyze, with what the analysis needs of the build. All functions must be set.
+// Source is the code to analyze, with the build's services that the analysis needs. All its function fields must be
+// set.
 type Source struct {
 	*gosource.Code
 	// Effects analyzes the same code.

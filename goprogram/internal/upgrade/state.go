@@ -12,26 +12,30 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// stateChecker warns of the fields whose data an upgrade cannot keep. The upgrade itself decides by their values.
+// stateChecker walks the state's types, and warns of the fields whose data an upgrade cannot save, such as a function
+// that a method stores. It only predicts: the upgrade itself decides by the fields' values.
 type stateChecker struct {
 	*Analysis
-	later   *laterValues
-	structs []usedType // the user's, checked or queued
-	warned  map[*types.Var]bool
+	postInit *postInitValues
+	// structs is the queue of the user's structs in the state. Checked structs stay in it.
+	structs []usedType
+	// warned has the fields that have had their warning.
+	warned map[*types.Var]bool
 }
 
-// usedType is a type in the state.
+// usedType is a type in the state, with a guess at which code creates its values there.
 type usedType struct {
 	types.Type
-	// fromNew is set if New seems to create all its values. An upgrade keeps the functions in such a value.
+	// fromNew is set if New seems to create all the values. An upgrade then takes their functions, and other parts that
+	// cannot be saved, from the new version's New.
 	fromNew bool
-	// constructed is set if a call seems to create the value anew, and with it the functions in it.
+	// constructed is set if a method or migration seems to create the values anew, and with them the functions in them.
 	constructed bool
-	// calls has those calls, if they are known.
-	calls []construction
+	// constructions has the calls of libraries that do so, if they are known.
+	constructions []construction
 }
 
-// part returns the type of a field or element that is created with the value of the type t.
+// part returns the usedType of a field or element of the type typ that is created together with t's value.
 func (t usedType) part(typ types.Type) usedType {
 	t.Type = typ
 	return t
@@ -39,8 +43,8 @@ func (t usedType) part(typ types.Type) usedType {
 
 // checkFields warns of the fields in the state that would fail an upgrade.
 func (a *Analysis) checkFields(d *digester) {
-	c := &stateChecker{Analysis: a, later: d.findLaterValues(a.Program), warned: map[*types.Var]bool{}}
-	if why := c.obstacle(usedType{Type: a.State, fromNew: true}, new([]usedType)); why != "" {
+	c := &stateChecker{Analysis: a, postInit: d.findPostInitValues(a.Program), warned: map[*types.Var]bool{}}
+	if why := c.whyUnsavable(usedType{Type: a.State, fromNew: true}, new([]usedType)); why != "" {
 		a.warn(a.New.Pos(), "the state will survive no upgrade unless you give its type MarshalBinary and "+
 			"UnmarshalBinary now: %s", why)
 		insertSorted(&a.found.Retention.Unsavable, "the state")
@@ -50,10 +54,13 @@ func (a *Analysis) checkFields(d *digester) {
 	}
 }
 
+// checkStruct warns of each field of one of the user's structs that cannot be saved.
 func (c *stateChecker) checkStruct(t usedType) {
 	name := structName(t.Type)
 	fields, skips := savedFields(t)
 	advice := "give " + name + " MarshalBinary and UnmarshalBinary now"
+
+	// An upgrade does not use a pair of marshalers that an embedded field has too.
 	if embedded, declared := embeddedMarshaler(t.Type); embedded != nil {
 		advice = fmt.Sprintf("give the embedded %s a field name, and %s", embedded.Name(), advice)
 		if declared && skips { // the marshaler is meant to rebuild the skipped fields
@@ -65,12 +72,14 @@ func (c *stateChecker) checkStruct(t usedType) {
 	}
 
 	for _, f := range fields {
-		// A dropped field is discarded whenever it cannot be saved, also long after the upgrade that needed it.
+		// A dropped field is discarded whenever it cannot be saved, even long after the upgrade that needed the
+		// directive. So it is checked as if methods created all its values.
 		label := name + "." + f.Name()
 		config := &c.found.Config
 		dropped := slices.Contains(config.Dropped, label) || slices.Contains(config.DroppedIn[f.Pkg().Path()], label)
-		fromNew := (t.fromNew || gotypes.IsError(f.Origin().Type())) && !c.later.assigned[f.Origin()]
-		why := c.obstacle(usedType{Type: f.Type(), fromNew: fromNew && !dropped, constructed: dropped}, new([]usedType))
+		fromNew := (t.fromNew || gotypes.IsError(f.Origin().Type())) && !c.postInit.assigned[f.Origin()]
+		used := usedType{Type: f.Type(), fromNew: fromNew && !dropped, constructed: dropped}
+		why := c.whyUnsavable(used, new([]usedType))
 		if why == "" || c.warned[f.Origin()] {
 			continue
 		}
@@ -86,10 +95,12 @@ func (c *stateChecker) checkStruct(t usedType) {
 	}
 }
 
-// obstacle returns why t cannot be saved, or "". It queues the user's structs, whose fields are reported one by one.
-func (c *stateChecker) obstacle(t usedType, seen *[]usedType) string {
+// whyUnsavable returns why t cannot be saved, or "". It does not descend into the user's structs, but queues them, so
+// that their fields are reported one by one. seen has the types on this walk. The elements of slices, maps and channels
+// never count as coming from New.
+func (c *stateChecker) whyUnsavable(t usedType, seen *[]usedType) string {
 	t.Type = types.Unalias(t.Type)
-	if !addUsedType(seen, t) || isSavedSpecially(t.Type) {
+	if !addUsedType(seen, t) || isLockOrWaitGroup(t.Type) {
 		return ""
 	}
 	c.noteRetention(t.Type)
@@ -104,33 +115,34 @@ func (c *stateChecker) obstacle(t usedType, seen *[]usedType) string {
 			return "it holds an address"
 		}
 	case *types.Signature:
-		isUnnamed := t.constructed && !givesNamed(t.calls, u)
-		if !t.fromNew && (isUnnamed || c.later.makes(u)) {
+		isUnnamed := t.constructed && !allPassNamed(t.constructions, u)
+		if !t.fromNew && (isUnnamed || c.postInit.mayCreate(u)) {
 			return "it holds a function that a method may have stored"
 		}
 	case *types.Chan:
-		return c.obstacle(usedType{Type: u.Elem()}, seen)
+		return c.whyUnsavable(usedType{Type: u.Elem()}, seen)
 	case *types.Interface:
-		return c.interfaceObstacle(t, seen)
+		return c.whyInterfaceUnsavable(t, seen)
 	case *types.Pointer:
-		return c.obstacle(t.part(u.Elem()), seen)
+		return c.whyUnsavable(t.part(u.Elem()), seen)
 	case *types.Slice:
-		return c.obstacle(usedType{Type: u.Elem()}, seen)
+		return c.whyUnsavable(usedType{Type: u.Elem()}, seen)
 	case *types.Array:
-		return c.obstacle(t.part(u.Elem()), seen)
+		return c.whyUnsavable(t.part(u.Elem()), seen)
 	case *types.Map:
-		return cmp.Or(c.obstacle(usedType{Type: u.Key()}, seen), c.obstacle(usedType{Type: u.Elem()}, seen))
+		return cmp.Or(c.whyUnsavable(usedType{Type: u.Key()}, seen), c.whyUnsavable(usedType{Type: u.Elem()}, seen))
 	case *types.Struct:
-		return c.structObstacle(t, seen)
+		return c.whyStructUnsavable(t, seen)
 	}
 	return ""
 }
 
-func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
+// whyStructUnsavable is whyUnsavable for a struct.
+func (c *stateChecker) whyStructUnsavable(t usedType, seen *[]usedType) string {
 	fields, _ := savedFields(t)
 	switch is := func(path, name string) bool { return gotypes.IsNamed(t.Type, path, name) }; {
 	case is("sync/atomic", "Pointer"):
-		return c.obstacle(t.part(t.Type.(*types.Named).TypeArgs().At(0)), seen)
+		return c.whyUnsavable(t.part(t.Type.(*types.Named).TypeArgs().At(0)), seen)
 	case is("sync", "Map") || is(library.MemDB, "MemDB"): // package state sees behind their pointers
 		c.found.HasInterfaces = true
 		return ""
@@ -142,16 +154,17 @@ func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 		}
 		return ""
 	case gotypes.IsMessage(t.Type):
-		fields = fields[1:]
+		fields = fields[1:] // the first field of a protobuf message leads to its descriptors
 	case len(fields) > 0 && c.IsEditable(fields[0]):
 		addUsedType(&c.structs, usedType{Type: t.Type, fromNew: t.fromNew})
 		return ""
 	}
 
-	// Unless a call constructs a library's value, that can only be New's, or a copy of it.
+	// This is a library's struct, or a generated one. Unless a method constructs such a value, it can only come from
+	// New, or be a copy of one that does.
 	if named, ok := t.Type.(*types.Named); ok && !t.fromNew && !t.constructed {
-		t.calls = c.later.constructionsOf(named)
-		t.constructed = t.calls != nil
+		t.constructions = c.postInit.constructionsOf(named)
+		t.constructed = t.constructions != nil
 		t.fromNew = !t.constructed && !gotypes.IsMessage(t.Type)
 	}
 	for _, f := range fields {
@@ -162,20 +175,21 @@ func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 		if c.isEditableStruct(part.Type) { // the user's items in a container
 			part = usedType{Type: part.Type}
 		}
-		if why := c.obstacle(part, seen); why != "" {
+		if why := c.whyUnsavable(part, seen); why != "" {
 			return why
 		}
 	}
 	return ""
 }
 
+// isEditableStruct reports whether t is a struct that the user has written, or a pointer to one.
 func (c *stateChecker) isEditableStruct(t types.Type) bool {
 	s, ok := gotypes.WithoutPointer(t).Underlying().(*types.Struct)
 	return ok && s.NumFields() > 0 && c.IsEditable(s.Field(0))
 }
 
-// withoutContainers returns the type of the elements of a library's slices or maps, or t itself. The objects in those
-// usually share the functions that New has given to the library.
+// withoutContainers returns the element type of nested slices and maps, or t itself if it is neither. In a library's
+// struct, such elements usually share the functions that New has given to the library.
 func withoutContainers(t types.Type) types.Type {
 	const maxDepth = 4 // a type may contain itself
 	for range maxDepth {
@@ -189,14 +203,14 @@ func withoutContainers(t types.Type) types.Type {
 	return t
 }
 
-// interfaceObstacle allows the interfaces whose values the user chooses. It checks the user's types that implement t,
-// unless all types do.
-func (c *stateChecker) interfaceObstacle(t usedType, seen *[]usedType) string {
+// whyInterfaceUnsavable is whyUnsavable for an interface. It allows the interfaces whose dynamic types the user
+// chooses. For a non-empty interface of the user's, it checks the user's types that implement it.
+func (c *stateChecker) whyInterfaceUnsavable(t usedType, seen *[]usedType) string {
 	c.found.HasInterfaces = true
 	i := t.Underlying().(*types.Interface)
 	if cases := c.OneofCases(t.Type); cases != nil {
 		for _, wrapper := range cases {
-			c.obstacle(usedType{Type: wrapper}, seen) // finds further oneofs
+			c.whyUnsavable(usedType{Type: wrapper}, seen) // finds further oneofs
 		}
 		return ""
 	}
@@ -215,7 +229,7 @@ func (c *stateChecker) interfaceObstacle(t usedType, seen *[]usedType) string {
 	}
 
 	for _, n := range c.Implementers(i) {
-		if why := c.obstacle(usedType{Type: n.Type(), fromNew: t.fromNew}, seen); why != "" {
+		if why := c.whyUnsavable(usedType{Type: n.Type(), fromNew: t.fromNew}, seen); why != "" {
 			return fmt.Sprintf("it may have the type %s, and %s", n.Name(), why)
 		}
 	}
@@ -233,7 +247,9 @@ func addUsedType(set *[]usedType, t usedType) bool {
 	return true
 }
 
-func isSavedSpecially(t types.Type) bool {
+// isLockOrWaitGroup reports whether t is a mutex or a wait group. An upgrade handles those specially, and they hold no
+// data.
+func isLockOrWaitGroup(t types.Type) bool {
 	return gotypes.IsNamed(t, "sync", "Mutex") || gotypes.IsNamed(t, "sync", "RWMutex") ||
 		gotypes.IsNamed(t, "sync", "WaitGroup")
 }
@@ -255,15 +271,15 @@ func savedFields(t types.Type) (fields []*types.Var, skips bool) {
 var marshalerPairs = []*types.Interface{gotypes.CodecInterface("MarshalBinary", "UnmarshalBinary"),
 	gotypes.CodecInterface("GobEncode", "GobDecode"), gotypes.TextCodec}
 
-// hasMarshaler reports whether *t has a pair of methods that no embedded field has.
+// hasMarshaler reports whether *t has one of marshalerPairs, and no embedded field has the same pair.
 func hasMarshaler(t types.Type) bool {
 	return slices.ContainsFunc(marshalerPairs, func(pair *types.Interface) bool {
 		return types.Implements(types.NewPointer(t), pair) && gotypes.EmbeddedWith(t, pair) == nil
 	})
 }
 
-// embeddedMarshaler returns an embedded field of t that has a pair of methods, or nil, and whether t declares one of
-// those methods too.
+// embeddedMarshaler returns an embedded field of t that has one of marshalerPairs, or nil. declared reports whether t
+// declares one of those methods itself too.
 func embeddedMarshaler(t types.Type) (field *types.Var, declared bool) {
 	for _, pair := range marshalerPairs {
 		if f := gotypes.EmbeddedWith(t, pair); f != nil {

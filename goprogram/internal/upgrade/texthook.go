@@ -8,15 +8,16 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// checkTextHook warns if an upgrade saves the user's struct t by a hook whose unmarshaler plainly omits a field.
-// The refusal comes too late for the data, which only the running module has.
+// checkTextHook warns if an upgrade would save the user's struct t by a hook whose unmarshaler never mentions a field,
+// as when a MarshalText was only meant for display. The upgrade would refuse that too, but too late: by then, only the
+// running module has the field's data.
 func (c *stateChecker) checkTextHook(t types.Type) {
 	named, isNamed := t.(*types.Named)
 	if !isNamed || !gotypes.IsStruct(t) || !c.IsEditable(named.Obj()) {
 		return
 	}
 
-	// A struct of plain data is saved by its fields.
+	// A struct of plain data is saved by its fields, even if it has a marshaler.
 	fields, skips := savedFields(t)
 	isHook := skips || slices.ContainsFunc(fields, func(f *types.Var) bool { return holdsCode(f.Type()) })
 	marshaler, unmarshaler := hookMethods(t)
@@ -42,7 +43,8 @@ func (c *stateChecker) checkTextHook(t types.Type) {
 	}
 }
 
-// hookMethods returns the names of the pair that an upgrade prefers. hasMarshaler must hold for t.
+// hookMethods returns the names of the marshaler and the unmarshaler that an upgrade prefers for t. hasMarshaler must
+// hold for t.
 func hookMethods(t types.Type) (marshaler, unmarshaler string) {
 	pair := marshalerPairs[slices.IndexFunc(marshalerPairs, func(pair *types.Interface) bool {
 		return types.Implements(types.NewPointer(t), pair) && gotypes.EmbeddedWith(t, pair) == nil
@@ -68,6 +70,7 @@ func (c *stateChecker) restoredFields(unmarshaler *types.Func) (restored map[*ty
 	ast.Inspect(decl, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.SelectorExpr:
+			// The receiver in r.field is not a use as a whole, so that identifier is skipped.
 			if field, ok := c.Info.Uses[n.Sel].(*types.Var); ok {
 				restored[field.Origin()] = true
 				_, isName := n.X.(*ast.Ident)

@@ -8,26 +8,31 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 )
 
-// A library may initialize a variable differently in each instance: from the order of a map, the time or randomness.
-// Even the order of a map can matter, as when it assigns IDs. But no value matters to a program that never reads it.
+// A library may initialize a variable differently in each instance: from the order of a map, the time or randomness. An
+// upgrade would refuse that, and even the order of a map can matter, as when it assigns IDs. But no value matters to a
+// program that never reads it. This file finds the variables that the program may read, so that the others can be
+// listed in state.Config.Unread.
 
 // readNames has the names of the functions and variables of libraries that a program may call or read. It goes by
-// spelling, since the bodies of libraries' functions are not type-checked, and so errs towards too many.
+// spelling, since the bodies of libraries' functions are not type-checked, and so errs towards too many names.
 type readNames struct {
-	read map[spelling]bool
-	// uncalled has the bodies of the functions that no code has named so far.
-	uncalled map[spelling][]packageCode
-	queue    []packageCode
+	// read has the names that reachable code mentions, other than as the target of an assignment.
+	read map[nameKey]bool
+	// unreached has the bodies of the libraries' functions that no reachable code has named so far.
+	unreached map[nameKey][]packageCode
+	// queue has the reachable code. It grows while it is followed.
+	queue []packageCode
 }
 
-// spelling is a name and, unless it is exported, the path of its package.
-type spelling struct{ path, name string }
+// nameKey identifies a name without types. path is that of the name's package, or "" for an exported name, which any
+// package may mention.
+type nameKey struct{ path, name string }
 
-func spellingOf(path, name string) spelling {
+func nameKeyOf(path, name string) nameKey {
 	if token.IsExported(name) {
-		return spelling{name: name}
+		return nameKey{name: name}
 	}
-	return spelling{path: path, name: name}
+	return nameKey{path: path, name: name}
 }
 
 // packageCode is syntax in the package with an import path.
@@ -36,9 +41,10 @@ type packageCode struct {
 	node ast.Node
 }
 
-// findReadNames starts from all of the user's code, and from the initializers and methods of libraries.
+// findReadNames follows the names that are reachable from all of the user's code, and from the initializers and methods
+// of libraries.
 func findReadNames(users []*gosource.Checked, libraries []*parsedLibrary) *readNames {
-	r := &readNames{read: map[spelling]bool{}, uncalled: map[spelling][]packageCode{}}
+	r := &readNames{read: map[nameKey]bool{}, unreached: map[nameKey][]packageCode{}}
 	for _, user := range users {
 		for _, file := range user.Files {
 			r.queue = append(r.queue, packageCode{user.ImportPath, file})
@@ -56,8 +62,9 @@ func findReadNames(users []*gosource.Checked, libraries []*parsedLibrary) *readN
 	return r
 }
 
-func (r *readNames) has(v *types.Var) bool { return r.read[spellingOf(v.Pkg().Path(), v.Name())] }
+func (r *readNames) has(v *types.Var) bool { return r.read[nameKeyOf(v.Pkg().Path(), v.Name())] }
 
+// addLibraryFile queues the code in a library's file that always counts as reachable, and notes its other functions.
 func (r *readNames) addLibraryFile(path string, file *ast.File) {
 	for _, spec := range variableSpecs(file) {
 		for _, value := range spec.Values {
@@ -71,8 +78,8 @@ func (r *readNames) addLibraryFile(path string, file *ast.File) {
 		case fn.Recv != nil || fn.Name.Name == "init": // the standard library may call a method through an interface
 			r.queue = append(r.queue, packageCode{path, fn.Body})
 		default:
-			name := spellingOf(path, fn.Name.Name)
-			r.uncalled[name] = append(r.uncalled[name], packageCode{path, fn.Body})
+			name := nameKeyOf(path, fn.Name.Name)
+			r.unreached[name] = append(r.unreached[name], packageCode{path, fn.Body})
 		}
 	}
 }
@@ -87,10 +94,10 @@ func (r *readNames) follow(code packageCode) {
 				assigned[target] = n.Tok == token.ASSIGN
 			}
 		case *ast.Ident:
-			if name := spellingOf(code.path, n.Name); !assigned[n] && !r.read[name] {
+			if name := nameKeyOf(code.path, n.Name); !assigned[n] && !r.read[name] {
 				r.read[name] = true
-				r.queue = append(r.queue, r.uncalled[name]...)
-				delete(r.uncalled, name)
+				r.queue = append(r.queue, r.unreached[name]...)
+				delete(r.unreached, name)
 			}
 		}
 	}

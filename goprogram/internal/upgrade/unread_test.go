@@ -30,7 +30,8 @@ func TestReadNames(t *testing.T) {
 		"func init() { register(get) }":                   true,
 	} {
 		lib := &parsedLibrary{Listed: &gosource.Listed{ImportPath: "lib"}, files: parse(common + code)}
-		if got := findReadNames([]*gosource.Checked{user}, []*parsedLibrary{lib}).read[spellingOf("lib", "key")]; got != want {
+		names := findReadNames([]*gosource.Checked{user}, []*parsedLibrary{lib})
+		if got := names.read[nameKeyOf("lib", "key")]; got != want {
 			t.Errorf("%s: key is read: %t, want %t", code, got, want)
 		}
 	}

@@ -7,22 +7,23 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// A slice with a method Less may be in order by chance, and its values do not show that. So this file looks for the
-// fields that keep their items in the order of arrival: the program appends, deletes and reads, and sorts only copies.
+// An upgrade fails if a changed method Less leaves a slice out of order that was in order before. But a slice may be in
+// order by chance, and its values do not show that. So this file finds the fields whose slices are only kept in
+// insertion order: the program appends, deletes and reads, and sorts only copies.
 
-// unsortedFields returns state.Config.Unsorted.
+// unsortedFields returns state.Config.Unsorted: the name of the slice type of each such field, by TYPE.FIELD.
 func (r *variableChecker) unsortedFields() map[string]string {
 	byLabel := r.sortableFields()
 	if len(byLabel) == 0 {
 		return nil
 	}
 
-	// A saved state names a field without its package, so all fields of one name must agree.
-	c := newArrivalChecker(r)
+	// A saved state names a field without its package, so the proof must hold for all fields of one name.
+	c := newInsertionOrderChecker(r)
 	unsorted := map[string]string{}
 	for label, fields := range byLabel {
 		c.seen = map[*types.Var]bool{}
-		if every(fields, c.variable) {
+		if every(fields, c.allowsVariable) {
 			unsorted[label] = sortableIn(fields[0].Type()).Obj().Name()
 		}
 	}

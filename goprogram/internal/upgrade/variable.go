@@ -11,56 +11,67 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
 )
 
-// variableChecker warns of the uses of package variables that fail an upgrade, since it initializes them anew. It knows
-// only the plain cases. The upgrade itself finds all, but by then their data can only be discarded.
+// variableChecker warns of the code that changes a package variable after initialization. An upgrade initializes the
+// variables anew, and fails if one has changed. The checker knows only the plain cases. The upgrade itself finds all,
+// but by then their data can only be discarded.
 type variableChecker struct {
 	*Analysis
+	// warned has the variables that have had their warning.
 	warned map[*types.Var]bool
-	// later has the code that may run after initialization. New counts as initialization: an upgrade repeats it.
-	later     []ast.Node
-	onceCalls []*ast.CallExpr // for which isOnce holds
+	// postInit has the code that may run after initialization. New counts as initialization, since an upgrade repeats
+	// it.
+	postInit []ast.Node
+	// onceCalls has the calls in postInit for which isGlobalOnceCall holds.
+	onceCalls []*ast.CallExpr
 	// notedMetrics has the libraries whose metrics a warning has named.
 	notedMetrics []string
 }
 
+// checkVariables warns of changed package variables and of hazards, and then describes the source to the module.
 func (a *Analysis) checkVariables(d *digester) {
 	c := &variableChecker{Analysis: a, warned: map[*types.Var]bool{}}
+
+	// Any method, function value or goroutine may run after initialization. checkCode adds the functions that they
+	// call.
 	for _, decl := range a.Decls() {
 		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv != nil {
-			c.runsLater(fn)
+			c.addPostInit(fn)
 		} else {
 			c.findFunctionValues(decl)
 		}
 	}
-	for i := 0; i < len(c.later); i++ {
-		c.checkCode(c.later[i])
+	for i := 0; i < len(c.postInit); i++ {
+		c.checkCode(c.postInit[i])
 	}
+
 	for _, fn := range a.Functions() {
 		if !a.IsGenerated(fn.Pos()) {
-			c.findHazards(fn, slices.Contains(c.later, ast.Node(fn)))
+			c.findHazards(fn, slices.Contains(c.postInit, ast.Node(fn)))
 		}
 	}
 	c.findWatched(d)
 }
 
-func (c *variableChecker) runsLater(code ...ast.Node) { c.later = ordered.Add(c.later, code...) }
+func (c *variableChecker) addPostInit(code ...ast.Node) {
+	c.postInit = ordered.Add(c.postInit, code...)
+}
 
-// findFunctionValues notes the functions that n mentions without calling them, and the goroutines that it starts.
+// findFunctionValues adds the functions that n uses as values, and the goroutines that it starts, to postInit.
 func (c *variableChecker) findFunctionValues(n ast.Node) {
 	ast.Inspect(n, func(n ast.Node) bool {
 		_, isGo := n.(*ast.GoStmt)
 		if id, named := n.(*ast.Ident); named && c.isFunctionValue(id) {
-			c.runsLater(c.FunctionsNamedIn(id)...)
+			c.addPostInit(c.FunctionsNamedIn(id)...)
 		} else if isGo || c.isFunctionValue(n) {
-			c.runsLater(n)
+			c.addPostInit(n)
 		}
-		return !c.isOnce(n)
+		return !c.isGlobalOnceCall(n)
 	})
 }
 
-// isOnce reports whether n calls Do on a sync.Once in a package variable. An upgrade resets that too, so the call is
-// part of initialization.
-func (c *variableChecker) isOnce(n ast.Node) bool {
+// isGlobalOnceCall reports whether n calls Do on a sync.Once in a package variable. An upgrade resets that Once too, so
+// the call counts as initialization.
+func (c *variableChecker) isGlobalOnceCall(n ast.Node) bool {
 	call, ok := n.(*ast.CallExpr)
 	if !ok {
 		return false
@@ -75,20 +86,21 @@ func (c *variableChecker) isOnce(n ast.Node) bool {
 	return ok && v.Kind() == types.PackageVar && !c.Ignored[v]
 }
 
-// checkCode checks code that may run after initialization.
+// checkCode warns of the package variables that post-init code changes, and adds the functions that it names to
+// postInit.
 func (c *variableChecker) checkCode(n ast.Node) {
 	ast.Inspect(n, func(n ast.Node) bool {
 		if id, ok := n.(*ast.Ident); ok {
-			c.runsLater(c.FunctionsNamedIn(id)...)
+			c.addPostInit(c.FunctionsNamedIn(id)...)
 		}
-		if c.isOnce(n) {
+		if c.isGlobalOnceCall(n) {
 			c.onceCalls = append(c.onceCalls, n.(*ast.CallExpr))
 			return false
 		}
 		return true
 	})
 
-	// An unknown change gets no warning, since most uses of a library's value would have one.
+	// A change that is merely possible gets no warning, since most uses of a library's value would then have one.
 	for _, site := range c.changesIn(effects.Changes, effects.Likely, n) {
 		v := site.Variable
 		if !c.Owns(v.Pkg()) || c.warned[v] || c.IsGenerated(v.Pos()) || c.IsGenerated(site.Pos) {
@@ -109,8 +121,8 @@ func (c *variableChecker) checkCode(n ast.Node) {
 	}
 }
 
-// changesIn returns the places at which code has one of the effects on a package variable that is not ignored, with at
-// least the given answer. It does not include those within the functions that code calls.
+// changesIn returns the places at which code has one of the wanted effects on a package variable that is not ignored,
+// with at least the certainty least. It returns no place within the functions that code calls.
 func (c *variableChecker) changesIn(wanted effects.Effect, least effects.Answer, code ...ast.Node) []effects.Site {
 	return slices.DeleteFunc(c.Effects.Whole().Sites(wanted, code...), func(site effects.Site) bool {
 		return site.Answer < least || site.Variable == nil || site.Variable.Kind() != types.PackageVar ||

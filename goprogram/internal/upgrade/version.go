@@ -9,7 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// versionDirective is a //lockstep:version.
+// versionDirective is a //lockstep:version. A state's version decides which migrations run: an upgrade between
+// different versions runs the migrations from the old one.
 type versionDirective struct {
 	pos    token.Pos
 	pkg    *gosource.Checked
@@ -18,9 +19,12 @@ type versionDirective struct {
 
 // programVersion is what the directives say about the version of a program's state.
 type programVersion struct {
-	number int // 0 if no directive gives it
-	// source and sharedWith are VersionSource and VersionSharedWith of state.Config.
-	source, sharedWith string
+	// number is the version, or 0 if no directive gives it.
+	number int
+	// source is the path of the imported package whose directive gives the number, or "" if the program's own does.
+	source string
+	// sharedWith is the path of another service in the build whose directive has the same number, or "".
+	sharedWith string
 }
 
 // ReadVersion reads the words after a //lockstep:version.
@@ -44,7 +48,7 @@ func (d *Directives) ownVersions() (own []versionDirective) {
 }
 
 // chooseVersion sets d.version. An imported package's directive counts only if the program has none of its own. It
-// counts even if it is another service's, since saved states have that number.
+// counts even if that package is another service, since saved states already have its number.
 func (d *Directives) chooseVersion() {
 	s := d.source
 	own := d.ownVersions()
@@ -62,6 +66,7 @@ func (d *Directives) chooseVersion() {
 		}
 	}
 
+	// If another service's directive has the same number, the program may have taken its version from that service.
 	for _, v := range d.versions {
 		if v.number != d.stateVersion() || slices.Contains(own, v) || !mayBeService(v.pkg) {
 			continue
@@ -74,7 +79,7 @@ func (d *Directives) chooseVersion() {
 	}
 }
 
-// mayBeService reports whether a package has a New like that of a program.
+// mayBeService reports whether a package has a New like that of a program, and so may be a service of its own.
 func mayBeService(p *gosource.Checked) bool {
 	constructor, ok := p.Types.Scope().Lookup("New").(*types.Func)
 	if !ok {
@@ -84,7 +89,8 @@ func mayBeService(p *gosource.Checked) bool {
 	return len(results) == 1 && gotypes.IsPointerToNamed(results[0])
 }
 
-// stateVersion returns the version of the program's state.
+// stateVersion returns the version of the program's state: that of its directive, or else one more than its highest
+// migration's, or else 1.
 func (d *Directives) stateVersion() int {
 	if d.version.number > 0 {
 		return d.version.number

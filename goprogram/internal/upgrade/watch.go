@@ -10,8 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
 )
 
-// findWatched finds the user's variables and the hashes that an upgrade compares, and lets the next upgrade reset the
-// ignored variables.
+// findWatched completes the description of the user's code that the module carries. It sets the hashes that an upgrade
+// compares between versions, and lists the package variables to watch: an upgrade fails if their data has changed.
+// Variables under //lockstep:ignore are added to the dropped names, so that the next upgrade may reset them.
 func (r *variableChecker) findWatched(d *digester) {
 	config := &r.found.Config
 	initialization := d.initialization(r.New)
@@ -23,8 +24,8 @@ func (r *variableChecker) findWatched(d *digester) {
 	config.Unsorted = r.unsortedFields()
 	config.Random = d.findRandom(r.Program)
 
-	uses := r.findUses()
-	lazy := r.lazyVariables(d, uses)
+	writes := r.findPossibleWrites()
+	lazy := r.lazyVariables(d, writes)
 	for _, o := range r.Declared() {
 		v, ok := o.(*types.Var)
 		if !ok {
@@ -36,18 +37,22 @@ func (r *variableChecker) findWatched(d *digester) {
 		} else if r.IsEditable(v) {
 			insertSorted(&r.found.Retention.Variables, r.variableName(v))
 		}
+
 		if len(r.References(v)) == 0 || gosource.IsProtobuf(r.FileAt(v.Pos())) {
 			continue
 		}
 
+		// If initialization may change the variable, all its code defines the value. Otherwise the declaration alone
+		// does, with the declarations that it uses.
 		w := Variable{Var: v, Name: r.variableName(v), Definition: config.Initializer, Ignored: r.Ignored[v] || lazy[v]}
-		if !uses.mayChangeIn(v, initialization) {
+		if !writes.mayChangeIn(v, initialization) {
 			w.Definition = d.hashInitializer(d.closure(r.Declaration(v)))
 		}
 		r.found.Variables = append(r.found.Variables, w)
 	}
 }
 
+// variableSpecs returns the declarations of a file's package variables.
 func variableSpecs(file *ast.File) (specs []*ast.ValueSpec) {
 	for _, decl := range file.Decls {
 		if decl, ok := decl.(*ast.GenDecl); ok && decl.Tok == token.VAR {
@@ -59,48 +64,52 @@ func variableSpecs(file *ast.File) (specs []*ast.ValueSpec) {
 	return specs
 }
 
-// unsureUses has the places at which the user's code may do more with a package variable than read it. All that is not
-// known to be a read is among them, so they err towards a variable that changes.
-type unsureUses struct {
+// possibleWrites has the places at which the user's code may do more with a package variable than read it. Any use that
+// is not known to be a read counts, so it errs towards a variable that changes.
+type possibleWrites struct {
+	// places has the positions of those uses, by variable.
 	places map[*types.Var][]token.Pos
-	// everywhere is set if the code could not be analyzed.
-	everywhere bool
+	// isUnknown is set if the code could not be analyzed. Any variable may then change anywhere.
+	isUnknown bool
 }
 
-func (r *variableChecker) findUses() unsureUses {
+func (r *variableChecker) findPossibleWrites() possibleWrites {
 	var code []ast.Node
 	for _, file := range r.Files {
 		code = append(code, file)
 	}
 
-	u := unsureUses{places: map[*types.Var][]token.Pos{}}
+	u := possibleWrites{places: map[*types.Var][]token.Pos{}}
 	for _, site := range r.Effects.Whole().Sites(effects.Changes|effects.Keeps, code...) {
 		if site.Variable == nil {
 			continue
 		}
-		if decl := r.Declaration(site.Variable); decl != nil && !isFirstValue(decl, site.Pos) {
+		if decl := r.Declaration(site.Variable); decl != nil && !isInInitializer(decl, site.Pos) {
 			u.places[site.Variable] = append(u.places[site.Variable], site.Pos)
 		}
 	}
-	u.everywhere = r.Effects.Failure != nil
+	u.isUnknown = r.Effects.Failure != nil
 	return u
 }
 
-func (u unsureUses) mayChangeIn(v *types.Var, code []ast.Node) bool {
-	return u.everywhere || slices.ContainsFunc(u.places[v], func(pos token.Pos) bool { return anyHas(code, pos) })
+// mayChangeIn reports whether code may change v.
+func (u possibleWrites) mayChangeIn(v *types.Var, code []ast.Node) bool {
+	return u.isUnknown || slices.ContainsFunc(u.places[v], func(pos token.Pos) bool { return anyHas(code, pos) })
 }
 
-func (u unsureUses) mayChangeOutside(v *types.Var, code []ast.Node) bool {
-	return u.everywhere || slices.ContainsFunc(u.places[v], func(pos token.Pos) bool { return !anyHas(code, pos) })
+// mayChangeOutside reports whether any code other than code may change v.
+func (u possibleWrites) mayChangeOutside(v *types.Var, code []ast.Node) bool {
+	return u.isUnknown || slices.ContainsFunc(u.places[v], func(pos token.Pos) bool { return !anyHas(code, pos) })
 }
 
-// isFirstValue reports whether pos is in a variable's declaration, and not in a function literal there. The code at
-// such a place makes the variable's value, which is no change.
-func isFirstValue(decl ast.Node, pos token.Pos) bool {
+// isInInitializer reports whether pos is in a variable's declaration, and not in a function literal there. The code at
+// such a place computes the variable's first value, which is not a change.
+func isInInitializer(decl ast.Node, pos token.Pos) bool {
 	holdsPos := func(literal *ast.FuncLit) bool { return gosource.Has(literal, pos) }
 	return gosource.Has(decl, pos) && gosource.First(decl, holdsPos) == nil
 }
 
+// anyHas reports whether pos lies within one of the nodes.
 func anyHas(code []ast.Node, pos token.Pos) bool {
 	return slices.ContainsFunc(code, func(n ast.Node) bool { return gosource.Has(n, pos) })
 }
