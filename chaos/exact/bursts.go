@@ -42,12 +42,12 @@ func (p *process) connected(fd uint64) {
 
 // lookForBurst warns that the run may not be reproducible if p exceeded burstWrites or burstBytes while it had a
 // connection. It is called when the process polls.
-func (sc *scheduler) lookForBurst(p *process) {
-	if !sc.observes || sc.sealed || len(p.traffic.connections) == 0 || slices.Contains(sc.warnings.texts, warnBursts) {
+func (nw *network) lookForBurst(p *process) {
+	if !nw.mode.observes || nw.mode.sealed || len(p.traffic.connections) == 0 || slices.Contains(nw.warnings.texts, warnBursts) {
 		return
 	}
 	if p.wroteMuch() && (p.traffic.fresh || p.isConnected()) {
-		sc.warnings.add(warnBursts)
+		nw.warnings.add(warnBursts)
 	}
 	p.traffic.fresh = false
 }

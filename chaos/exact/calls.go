@@ -7,60 +7,75 @@ import (
 	"syscall"
 )
 
+// emulator handles intercepted system calls. It answers the simple ones itself, and passes the others to the part that
+// emulates them.
+type emulator struct {
+	mode      *mode
+	clock     *clock
+	orders    *orders
+	queue     *runQueue
+	sysmon    *sysmonDriver
+	futexes   *futexes
+	network   *network
+	poller    *poller
+	signals   *signals
+	lifecycle *lifecycle
+}
+
 // decide handles the running thread's next system call: it emulates the call, lets it through, or switches threads.
-func (sc *scheduler) decide(t *thread) {
+func (em *emulator) decide(t *thread) {
 	switch t.call() {
 	case syscall.SYS_FUTEX:
-		sc.futex(t)
+		em.futexes.futex(t)
 	case syscall.SYS_SCHED_YIELD:
-		sc.yields(t)
+		em.yields(t)
 	case syscall.SYS_NANOSLEEP:
-		span, _ := sc.span(t, t.argument(0))
-		sc.sleep(t, deadline(sc.clock.now()+span))
+		span, _ := readTimespec(t, t.argument(0))
+		em.sleep(t, deadline(em.clock.now()+span))
 	case syscall.SYS_CLOCK_NANOSLEEP:
 		const absolute = 1
-		until, _ := sc.span(t, t.argument(2))
+		until, _ := readTimespec(t, t.argument(2))
 		if t.argument(1)&absolute == 0 {
-			until += sc.clock.now()
+			until += em.clock.now()
 		}
-		sc.sleep(t, deadline(until))
+		em.sleep(t, deadline(until))
 	case syscall.SYS_EPOLL_WAIT, syscall.SYS_EPOLL_PWAIT, sysEpollPwait2, syscall.SYS_POLL, syscall.SYS_PPOLL,
 		syscall.SYS_SELECT, syscall.SYS_PSELECT6, syscall.SYS_RT_SIGTIMEDWAIT:
-		sc.poll(t)
+		em.poller.poll(t)
 	case sysFutexWaitv, sysFutexWake, sysFutexWait, sysFutexRequeue:
 		t.fail(syscall.ENOSYS) // programs fall back to futex
 	case syscall.SYS_KILL, syscall.SYS_TKILL, syscall.SYS_RT_SIGQUEUEINFO, syscall.SYS_RT_TGSIGQUEUEINFO,
 		sysPidfdSendSignal:
-		if sc.sealed {
+		if em.mode.sealed {
 			t.signalsItself()
 		}
-		t.toEnd, t.after = true, sc.signalled
+		t.toEnd, t.after = true, em.lifecycle.signalled
 	case syscall.SYS_TGKILL:
-		sc.noteSetxid(t)
+		em.signals.noteSetxid(t)
 	case syscall.SYS_EXIT:
 		t.exits = true
 	case syscall.SYS_FLOCK:
-		sc.lockFile(t)
+		em.lockFile(t)
 	case syscall.SYS_WAIT4, syscall.SYS_WAITID, syscall.SYS_PAUSE, syscall.SYS_RT_SIGSUSPEND:
 		t.toEnd, t.blocks = true, true
 	case sysGetrandom:
-		sc.random(t)
+		em.random(t)
 	case syscall.SYS_BIND, syscall.SYS_CONNECT:
-		sc.names(t, t.argument(1), t.argument(2))
+		em.network.names(t, t.argument(1), t.argument(2))
 	case syscall.SYS_SENDTO:
-		sc.names(t, t.argument(4), t.argument(5))
+		em.network.names(t, t.argument(4), t.argument(5))
 	case syscall.SYS_ACCEPT, syscall.SYS_ACCEPT4, syscall.SYS_GETSOCKNAME, syscall.SYS_GETPEERNAME:
-		sc.rewritePort(t, t.argument(1))
+		em.network.rewritePort(t, t.argument(1))
 	case syscall.SYS_RECVFROM:
-		sc.rewritePort(t, t.argument(4))
+		em.network.rewritePort(t, t.argument(4))
 	case syscall.SYS_SCHED_GETAFFINITY:
-		sc.processors(t)
+		em.processors(t)
 	case syscall.SYS_READLINKAT:
 		t.hidePath()
 	case syscall.SYS_MMAP:
-		sc.place(t)
+		place(t)
 	case syscall.SYS_CLOCK_GETTIME, syscall.SYS_GETTIMEOFDAY, syscall.SYS_TIME:
-		sc.time(t)
+		em.time(t)
 	case syscall.SYS_SETPRIORITY:
 		t.answer(0) // ignored: all other threads wait for this one, so a low priority would stall them
 	}
@@ -68,29 +83,29 @@ func (sc *scheduler) decide(t *thread) {
 
 // yields emulates sched_yield. The call comes from the program itself, or from the virtual clock's code once the alarm
 // time has passed (see tick). It switches to another thread if one is runnable, unless t is Go's sysmon.
-func (sc *scheduler) yields(t *thread) {
+func (em *emulator) yields(t *thread) {
 	t.answer(0)
-	sc.overdue()
-	if len(sc.ready) > 0 && t != t.of.monitor.thread {
-		sc.yield()
+	em.queue.overdue()
+	if len(em.queue.ready) > 0 && t != t.of.monitor.thread {
+		em.queue.yield()
 	}
 }
 
 // sleep deschedules the thread until a virtual deadline. The sleeps of Go's sysmon are handled by doze instead.
-func (sc *scheduler) sleep(t *thread, until uint64) {
+func (em *emulator) sleep(t *thread, until uint64) {
 	if t == t.of.monitor.thread {
-		sc.doze(t)
+		em.sysmon.doze(t)
 		return
 	}
-	sc.wait(until)
-	sc.replace(t)
+	em.queue.wait(until)
+	em.sysmon.replace(t)
 }
 
 // random emulates getrandom.
-func (sc *scheduler) random(t *thread) {
+func (em *emulator) random(t *thread) {
 	const most = 1 << 16
 	data := make([]byte, min(t.argument(1), most))
-	sc.clock.fillRandom(data)
+	em.clock.fillRandom(data)
 	if !writeMemory(t.of.id, t.argument(0), data) {
 		t.fail(syscall.EFAULT)
 		return
@@ -99,13 +114,13 @@ func (sc *scheduler) random(t *thread) {
 }
 
 // processors emulates sched_getaffinity. It reports one CPU, or up to eight if the seed chooses so.
-func (sc *scheduler) processors(t *thread) {
+func (em *emulator) processors(t *thread) {
 	const size = 8
 	if t.argument(1) < size {
 		t.fail(syscall.EINVAL)
 		return
 	}
-	mask := byte(1<<max(sc.orders.processors, 1) - 1)
+	mask := byte(1<<max(em.orders.processors, 1) - 1)
 	if !writeMemory(t.of.id, t.argument(2), []byte{size - 1: 0, 0: mask}) {
 		t.fail(syscall.EFAULT)
 		return
@@ -114,9 +129,9 @@ func (sc *scheduler) processors(t *thread) {
 }
 
 // time emulates the clock system calls, for a program that bypasses the vDSO.
-func (sc *scheduler) time(t *thread) {
-	sc.clock.pass(readTakes)
-	seconds, rest := sc.clock.now()/1e9, sc.clock.now()%1e9
+func (em *emulator) time(t *thread) {
+	em.clock.pass(readTakes)
+	seconds, rest := em.clock.now()/1e9, em.clock.now()%1e9
 	at, result := t.argument(1), int64(0)
 	var data []byte
 	switch t.call() {
@@ -136,8 +151,8 @@ func (sc *scheduler) time(t *thread) {
 	t.answer(result)
 }
 
-// word reads a little-endian integer of size bytes, at most 8, from the program's memory, and reports whether it could.
-func (sc *scheduler) word(t *thread, at uint64, size int) (uint64, bool) {
+// readWord reads a little-endian integer of size bytes, at most 8, from the program's memory, and reports whether it could.
+func readWord(t *thread, at uint64, size int) (uint64, bool) {
 	var word [8]byte
 	ok := readMemory(t.of.id, at, word[:size])
 	return binary.LittleEndian.Uint64(word[:]), ok
@@ -155,9 +170,9 @@ func deadline(at uint64) uint64 {
 	return max(at, 1)
 }
 
-// span reads the struct timespec at an address in the program, and returns it in nanoseconds, capped at the constant
+// readTimespec reads the struct timespec at an address in the program, and returns it in nanoseconds, capped at the constant
 // never.
-func (sc *scheduler) span(t *thread, at uint64) (ns uint64, ok bool) {
+func readTimespec(t *thread, at uint64) (ns uint64, ok bool) {
 	var data [16]byte
 	ok = readMemory(t.of.id, at, data[:])
 	seconds := min(binary.LittleEndian.Uint64(data[:]), never/1_000_000_000+1)
@@ -167,4 +182,30 @@ func (sc *scheduler) span(t *thread, at uint64) (ns uint64, ok bool) {
 // timespec encodes a number of nanoseconds as a struct timespec.
 func timespec(ns uint64) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, ns/1e9), ns%1e9)
+}
+
+// lockFile handles flock. In a sealed run, a call that would block is made with LOCK_NB, and repeated until it succeeds.
+func (em *emulator) lockFile(t *thread) {
+	if em.mode.sealed && t.argument(1)&syscall.LOCK_NB == 0 {
+		em.tryLock(t, true)
+		return
+	}
+	t.toEnd, t.blocks = true, true
+}
+
+func (em *emulator) tryLock(t *thread, first bool) {
+	const pause = 1e6 // nanoseconds between tries
+	before := t.regs
+	t.regs.Rsi, t.changed, t.toEnd = before.Rsi|syscall.LOCK_NB, true, true
+	t.after = func() {
+		result := int64(t.regs.Rax)
+		t.regs = before
+		if t.answer(result); result != -int64(syscall.EWOULDBLOCK) {
+			return
+		}
+		t.first = func() { t.repeat(before, func() { em.tryLock(t, false) }) }
+		if em.queue.wait(em.clock.now() + pause); first { // as in a poll, the P is handed over only once
+			em.sysmon.replace(t)
+		}
+	}
 }

@@ -56,9 +56,9 @@ func (d *delays) take(span time.Duration) {
 // bookDelays accounts for the virtual time since its last call: it charges that time to the delay budget if a thread
 // was being delayed, and otherwise replenishes the budget. It must be called before any thread's delay begins or ends.
 // Overlapping delays count once.
-func (sc *scheduler) bookDelays() {
-	d, now := &sc.orders.delays, sc.clock.now()
-	for _, p := range sc.processes {
+func (q *runQueue) bookDelays() {
+	d, now := q.delays, q.clock.now()
+	for _, p := range q.procs.processes {
 		if p.monitor.before != 0 { // the program will not see the time since then
 			now = min(now, p.monitor.before)
 		}
@@ -67,7 +67,7 @@ func (sc *scheduler) bookDelays() {
 		return
 	}
 	span := time.Duration(now - d.booked)
-	if slices.ContainsFunc(sc.waiting, func(t *thread) bool { return t.held }) {
+	if slices.ContainsFunc(q.waiting, func(t *thread) bool { return t.held }) {
 		d.take(span)
 		return
 	}
@@ -77,11 +77,11 @@ func (sc *scheduler) bookDelays() {
 // endBriefHold resumes one thread that is delayed only briefly (see thread.briefly), and reports whether it did. It is
 // called when no thread is runnable, since delaying the thread further would not change the order. It does nothing if
 // an undelayed thread is about to wake.
-func (sc *scheduler) endBriefHold() bool {
+func (q *runQueue) endBriefHold() bool {
 	var first *thread
-	for _, t := range sc.waiting {
+	for _, t := range q.waiting {
 		switch {
-		case !t.held && t.until != 0 && t.until <= sc.clock.now()+uint64(shortestHold):
+		case !t.held && t.until != 0 && t.until <= q.clock.now()+uint64(shortestHold):
 			return false // Go sleeps for a moment before it steals a goroutine from a held thread
 		case t.held && t.briefly &&
 			(first == nil || cmp.Or(cmp.Compare(t.rank, first.rank), cmp.Compare(t.until, first.until)) < 0):
@@ -89,7 +89,7 @@ func (sc *scheduler) endBriefHold() bool {
 		}
 	}
 	if first != nil {
-		sc.expired(first)
+		q.expired(first)
 	}
 	return first != nil
 }

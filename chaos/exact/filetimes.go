@@ -17,6 +17,9 @@ const fileTick = uint64(time.Millisecond)
 
 // fileClock maps the kernel's file times to virtual times.
 type fileClock struct {
+	clock *clock
+	procs *processTable
+
 	marks  []fileMark
 	opened bool   // a file or directory may have changed since the last fileMark
 	writer bool   // the program has opened a file for writing
@@ -41,15 +44,15 @@ func (c *clock) stamp() uint64 {
 // markFileTime adds a fileMark for the current virtual time, at most once per fileTick. It is called before a thread
 // resumes. If files may have changed since the previous mark, it first waits for the kernel's timestamp to advance, so
 // that those files stay before the new mark.
-func (sc *scheduler) markFileTime() {
-	f, now := &sc.files, sc.clock.now()
+func (f *fileClock) markFileTime() {
+	now := f.clock.now()
 	if n := len(f.marks); n > 0 && now < f.marks[n-1].virtual+fileTick {
 		return
 	}
-	before := sc.clock.stamp()
-	stamp := sc.clock.stamp()
-	if stamp == before && (len(f.marks) == 0 || sc.changedFiles()) {
-		for ; stamp == before; stamp = sc.clock.stamp() {
+	before := f.clock.stamp()
+	stamp := f.clock.stamp()
+	if stamp == before && (len(f.marks) == 0 || f.changedFiles()) {
+		for ; stamp == before; stamp = f.clock.stamp() {
 			time.Sleep(100 * time.Microsecond)
 		}
 	}
@@ -57,14 +60,13 @@ func (sc *scheduler) markFileTime() {
 }
 
 // changedFiles reports whether the program may have changed a file since the last fileMark was added.
-func (sc *scheduler) changedFiles() bool {
-	f := &sc.files
+func (f *fileClock) changedFiles() bool {
 	if !f.writer {
 		return f.opened
 	}
 	before := f.writes
 	f.writes = 0
-	for _, p := range sc.processes {
+	for _, p := range f.procs.processes {
 		_, writes, _ := p.written()
 		f.writes += writes
 	}
@@ -73,7 +75,7 @@ func (sc *scheduler) changedFiles() bool {
 
 // setsFileTimes handles a call of the utime family. It records the seconds of the two file times that the program sets,
 // so that translate leaves those times unchanged.
-func (sc *scheduler) setsFileTimes(t *thread) {
+func (f *fileClock) setsFileTimes(t *thread) {
 	at, size := t.argument(1), uint64(16) // of a struct timeval or timespec
 	switch t.call() {
 	case syscall.SYS_UTIME:
@@ -81,12 +83,12 @@ func (sc *scheduler) setsFileTimes(t *thread) {
 	case syscall.SYS_FUTIMESAT, syscall.SYS_UTIMENSAT:
 		at = t.argument(2)
 	}
-	if sc.files.set == nil {
-		sc.files.set = map[uint64]bool{}
+	if f.set == nil {
+		f.set = map[uint64]bool{}
 	}
 	for i := range uint64(2) {
-		if seconds, ok := sc.word(t, at+i*size, 8); ok {
-			sc.files.set[seconds] = true
+		if seconds, ok := readWord(t, at+i*size, 8); ok {
+			f.set[seconds] = true
 		}
 	}
 }
@@ -109,7 +111,7 @@ func (f *fileClock) translate(stamp uint64, old bool) uint64 {
 }
 
 // described runs after a system call of the stat family, and replaces the file times in its result by virtual times.
-func (sc *scheduler) described(t *thread) {
+func (f *fileClock) described(t *thread) {
 	const size = 128
 	at, changed, fields := t.argument(1), 104, []int{72, 88, 104} // struct stat: st_atim, st_mtim, st_ctim
 	switch t.call() {
@@ -129,10 +131,10 @@ func (sc *scheduler) described(t *thread) {
 		}
 		return seconds*1e9 + uint64(binary.LittleEndian.Uint32(info[field+8:]))
 	}
-	old := read(changed) < sc.files.marks[0].real
+	old := read(changed) < f.marks[0].real
 	for _, field := range fields {
 		if stamp := read(field); stamp != 0 {
-			copy(info[field:], timespec(sc.files.translate(stamp, old)))
+			copy(info[field:], timespec(f.translate(stamp, old)))
 		}
 	}
 	_ = writeMemory(t.of.id, at, info[:])

@@ -15,9 +15,9 @@ func TestChangesWithoutWritesAreNoticed(t *testing.T) {
 		"symlinkat": syscall.SYS_SYMLINKAT, "ftruncate": syscall.SYS_FTRUNCATE, "fchmod": syscall.SYS_FCHMOD,
 		"mkdirat": syscall.SYS_MKDIRAT,
 	} {
-		sc := &scheduler{observes: true}
+		auditor := &callAuditor{mode: &mode{observes: true}, files: new(fileClock)}
 		caller := &thread{of: new(process), regs: syscall.PtraceRegs{Orig_rax: call}}
-		if !sc.observeCall(caller) || !sc.changedFiles() {
+		if !auditor.observeCall(caller) || !auditor.files.changedFiles() {
 			t.Errorf("%s does not count as a change of files", name)
 		}
 	}

@@ -43,11 +43,6 @@ var tracedCalls = append([]uint32{
 // addressed lists the calls that are intercepted only if their fifth argument, a socket address, is not null.
 var addressed = []uint32{syscall.SYS_SENDTO, syscall.SYS_RECVFROM}
 
-func (sc *scheduler) intercepts(call uint64) bool {
-	return sc.observes && slices.Contains(tracedCalls, uint32(call)) || sc.sealed && call == syscall.SYS_READLINKAT ||
-		call == syscall.SYS_MMAP || slices.Contains(slices.Concat(commonCalls, addressed), uint32(call))
-}
-
 // BPF opcodes and seccomp return values.
 const (
 	load, jumpIfEqual, end  = 0x20, 0x15, 0x06

@@ -12,28 +12,34 @@ const (
 	everyBit                                                = ^uint32(0)
 )
 
+// futexes emulates the futex system call, so that the kernel never decides which thread wakes.
+type futexes struct {
+	clock *clock
+	queue *runQueue
+}
+
 // futex emulates the wait, wake and requeue operations of the futex system call. The kernel runs all others.
-func (sc *scheduler) futex(t *thread) {
+func (fx *futexes) futex(t *thread) {
 	at, count := t.argument(0), int64(int32(t.argument(2)))
 	switch operation := t.argument(1) & futexOperation; operation {
 	case futexWait, futexWaitBits:
-		sc.waitAt(t, at, operation)
+		fx.waitAt(t, at, operation)
 	case futexWake, futexWakeBits:
-		t.answer(sc.wake(t.of, at, count, everyBit))
+		t.answer(fx.wake(t.of, at, count, everyBit))
 	case futexCompareRequeue, futexRequeue:
-		if word, _ := sc.word(t, at, 4); operation == futexCompareRequeue && uint32(word) != uint32(t.argument(5)) {
+		if word, _ := readWord(t, at, 4); operation == futexCompareRequeue && uint32(word) != uint32(t.argument(5)) {
 			t.fail(syscall.EAGAIN)
 			return
 		}
-		n := sc.wake(t.of, at, count, everyBit)
-		t.answer(n + sc.move(t.of, at, t.argument(4), int64(int32(t.argument(3)))))
+		n := fx.wake(t.of, at, count, everyBit)
+		t.answer(n + fx.move(t.of, at, t.argument(4), int64(int32(t.argument(3)))))
 	default:
 		t.toEnd, t.blocks = true, true
 	}
 }
 
-func (sc *scheduler) waitAt(t *thread, at, operation uint64) {
-	word, ok := sc.word(t, at, 4)
+func (fx *futexes) waitAt(t *thread, at, operation uint64) {
+	word, ok := readWord(t, at, 4)
 	if !ok {
 		t.fail(syscall.EFAULT)
 		return
@@ -44,9 +50,9 @@ func (sc *scheduler) waitAt(t *thread, at, operation uint64) {
 	}
 	var until uint64
 	if t.argument(3) != 0 {
-		until, _ = sc.span(t, t.argument(3))
+		until, _ = readTimespec(t, t.argument(3))
 		if operation == futexWait {
-			until += sc.clock.now()
+			until += fx.clock.now()
 		}
 		until = deadline(until)
 	}
@@ -55,30 +61,30 @@ func (sc *scheduler) waitAt(t *thread, at, operation uint64) {
 		until = 0 // it is woken on demand, and never advances the clock
 		t.of.monitor.dozes = true
 	}
-	sc.wait(until)
+	fx.queue.wait(until)
 }
 
 // wake wakes up to count threads that wait at an address. It returns the number woken. Only threads of p are
 // considered, even if another process shares the memory. The bit mask is ignored.
-func (sc *scheduler) wake(p *process, at uint64, count int64, _ uint32) int64 {
+func (fx *futexes) wake(p *process, at uint64, count int64, _ uint32) int64 {
 	n := int64(0)
-	for i := 0; i < len(sc.waiting) && n < count; {
-		w := sc.waiting[i]
+	for i := 0; i < len(fx.queue.waiting) && n < count; {
+		w := fx.queue.waiting[i]
 		if w.futex != at || w.of != p {
 			i++
 			continue
 		}
 		n++
 		w.answer(0)
-		sc.woken(w)
+		fx.queue.woken(w)
 	}
 	return n
 }
 
 // move requeues up to count waiters to another address.
-func (sc *scheduler) move(p *process, from, to uint64, count int64) int64 {
+func (fx *futexes) move(p *process, from, to uint64, count int64) int64 {
 	n := int64(0)
-	for _, w := range sc.waiting {
+	for _, w := range fx.queue.waiting {
 		if w.futex == from && w.of == p && n < count {
 			w.futex = to
 			n++

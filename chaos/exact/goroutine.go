@@ -126,25 +126,6 @@ func (t *thread) dump() {
 	t.send(syscall.SIGQUIT)
 }
 
-// pointer returns the word at an address in the process, or 0 if it cannot be read.
-func (p *process) pointer(at uint64) uint64 {
-	var word [8]byte
-	_ = readMemory(p.id, at, word[:]) // it stays 0 then
-	return binary.LittleEndian.Uint64(word[:])
-}
-
-// timeOver is called when the running thread's time slice is over. It preempts the thread's goroutine or, if the thread
-// is in Go's scheduler, the next goroutine that it enters.
-func (sc *scheduler) timeOver(t *thread) {
-	switch {
-	case t.of.guarded:
-	case t.of.enters() != nil && t.schedules():
-		t.of.guard()
-	default: // with an unknown scheduler, sysmon may find no goroutine
-		sc.interrupt(t)
-	}
-}
-
 // guard sets breakpoints that stop the next thread to enter a goroutine.
 func (p *process) guard() {
 	if !p.guarded {
@@ -183,49 +164,6 @@ func (t *thread) inspects() bool {
 	return false
 }
 
-// entered reports whether the thread stopped at one of the breakpoints for entering a goroutine. If so, it removes them
-// and does what they were set for: it preempts the goroutine, or makes the program dump its stacks.
-func (sc *scheduler) entered(t *thread) bool {
-	p := t.of
-	if p.entrance == nil {
-		return false
-	}
-	_ = syscall.PtraceGetRegs(t.id, &t.regs)
-	for i, at := range p.entrance.at {
-		if t.regs.Rip == at+1 {
-			t.regs.Rip, t.changed = at, true
-			p.guarded = false
-			p.entrance.guard(t.id, false)
-			sc.journal.event(sc, t, "entered", int(at))
-			switch {
-			case sc.orders.seek && sc.orders.lost == 0 && i != 0: // returning from runtime work for this goroutine
-				sc.orders.seek = false
-				if sc.leavesRuntime(t) {
-					t.send(syscall.SIGQUIT)
-				}
-			case sc.orders.seek && (i != 0 || t.regs.R14 == sc.orders.lost || sc.orders.lost != 0 && t.entersHelper()): // not the goroutine sought
-				if sc.pastBreakpoint(t) {
-					p.guard()
-				}
-			case sc.orders.seek:
-				sc.orders.seek = false
-				if sc.pastBreakpoint(t) { // otherwise the stack trace would end in the scheduler
-					t.send(syscall.SIGQUIT)
-				}
-			case sc.orders.next:
-				sc.orders.next = false
-				if o := &sc.orders; !o.dumpNext || o.made+1 != o.most || sc.pastBreakpoint(t) {
-					sc.disturb(t)
-				}
-			case sc.clock.now() >= t.since+uint64(slice):
-				sc.interrupt(t)
-			}
-			return true
-		}
-	}
-	return false
-}
-
 // entersHelper reports whether a thread at the end of gogo is entering a goroutine that has only runtime code on its
 // stack.
 func (t *thread) entersHelper() bool {
@@ -240,30 +178,4 @@ func (t *thread) entersHelper() bool {
 		}
 	}
 	return false
-}
-
-// leavesRuntime single-steps a thread to the end of runtime.systemstack, where it is back on its goroutine's stack. It
-// returns false if another event interrupts that.
-func (sc *scheduler) leavesRuntime(t *thread) bool {
-	const most = 20 // maximum number of single steps
-	ok := sc.pastBreakpoint(t)
-	for range most {
-		var code [1]byte
-		if !ok || !readMemory(t.of.id, t.regs.Rip, code[:]) {
-			return false
-		}
-		ok = sc.step(t)
-		if code[0] == opReturn {
-			return ok
-		}
-	}
-	return ok
-}
-
-// pastBreakpoint single-steps the instruction at which the thread has stopped, so that it does not stop there again. It
-// returns false if another event interrupts the step.
-func (sc *scheduler) pastBreakpoint(t *thread) bool {
-	_ = syscall.PtraceSetRegs(t.id, &t.regs)
-	t.changed = false
-	return sc.step(t)
 }

@@ -14,117 +14,161 @@ import (
 //   - Timers keep the program busy, but the collector finds that the goroutine of a test is leaked: a deadlock.
 //   - Options.Limit has passed: unfinished.
 
-// hangs is the state of hang detection.
+// hangs ends a run that is deadlocked or has reached its time limit, and lists its goroutines for the Finding.
 type hangs struct {
-	detects    bool       // deadlock detection is on (Options.Deadlocks)
-	inspector  *inspector // lists the program's goroutines; nil if that is not possible
-	inspecting bool
-	finding    *Finding
-	limit      time.Time // in real time; zero for none
-	quit       bool      // SIGQUIT was sent
+	clock     *clock
+	procs     *processTable
+	progress  *progress
+	orders    *orders
+	idle      *idle
+	queue     *runQueue
+	sysmon    *sysmonDriver
+	external  *externalWaits
+	network   *network
+	lifecycle *lifecycle
+	tests     *tests
 
-	calls  int64  // scheduler.calls when the current test began
-	from   uint64 // the virtual time when the current test began
-	checks int    // number of leak checks since the current test began
+	detects       bool       // deadlock detection is on (Options.Deadlocks)
+	inspector     *inspector // lists the program's goroutines; nil if that is not possible
+	inspecting    bool
+	finding       *Finding
+	limit         time.Time // in real time; zero for none
+	quitSent      bool      // SIGQUIT was sent
+	checkingLeaks bool      // leakCheck is using the inspector
 }
 
 // grace is the real time that a program gets to list its goroutines before it is ended by force.
 const grace = 5 * time.Second
 
 // find records a Finding of the given kind for the current test, with the stacks of the goroutines in all.
-func (sc *scheduler) find(kind FindingKind, all goroutines) {
-	sc.hang.finding = &Finding{Kind: kind, Test: sc.tests.current, Goroutines: all.String()}
+func (h *hangs) find(kind FindingKind, all goroutines) {
+	h.finding = &Finding{Kind: kind, Test: h.tests.current, Goroutines: all.String()}
 }
 
 // abort begins to end the run with a finding. It lists the goroutines and then kills the program, or calls quit if they
 // cannot be listed.
-func (sc *scheduler) abort(kind FindingKind) {
-	h := &sc.hang
-	sc.find(kind, nil)
+func (h *hangs) abort(kind FindingKind) {
+	h.find(kind, nil)
 	h.limit = time.Now().Add(grace)
-	if h.inspector == nil || h.inspecting || sc.leaks.checking {
-		sc.quit()
+	if h.inspector == nil || h.inspecting || h.checkingLeaks {
+		h.quit()
 		return
 	}
-	sc.inspect(false, func(all goroutines) {
-		sc.find(kind, all)
-		sc.kill()
+	h.inspect(false, func(all goroutines) {
+		h.find(kind, all)
+		h.kill()
 	})
-	if t := sc.holder; t != nil && t.idles() {
-		sc.interrupt(t) // it may spin
+	if t := h.queue.holder; t != nil && t.idles() {
+		h.sysmon.interrupt(t) // it may spin
 	}
 }
 
 // quit sends a Go program SIGQUIT, so that it prints its goroutines and exits. It kills the program instead if that is
 // not a Go program, or has already been sent SIGQUIT.
-func (sc *scheduler) quit() {
-	h := &sc.hang
-	if h.quit || !sc.root.isGo {
-		sc.kill()
+func (h *hangs) quit() {
+	if h.quitSent || !h.procs.root.isGo {
+		h.kill()
 		return
 	}
-	h.quit, h.limit = true, time.Now().Add(grace)
-	_ = syscall.Kill(sc.root.id, syscall.SIGQUIT)
-	sc.signalled()
+	h.quitSent, h.limit = true, time.Now().Add(grace)
+	_ = syscall.Kill(h.procs.root.id, syscall.SIGQUIT)
+	h.lifecycle.signalled()
 }
 
-func (sc *scheduler) kill() {
-	_ = syscall.Kill(sc.root.id, syscall.SIGKILL)
-	sc.signalled()
+func (h *hangs) kill() {
+	_ = syscall.Kill(h.procs.root.id, syscall.SIGKILL)
+	h.lifecycle.signalled()
 }
 
 // enforceLimit ends the run once Options.Limit has passed, and escalates if the program does not end within grace. It
 // is called between any two scheduler events.
-func (sc *scheduler) enforceLimit() {
-	switch h := &sc.hang; {
+func (h *hangs) enforceLimit() {
+	switch {
 	case h.limit.IsZero() || time.Now().Before(h.limit):
 	case h.finding == nil:
-		sc.abort(Unfinished)
+		h.abort(Unfinished)
 	default:
-		sc.quit()
+		h.quit()
 	}
 }
 
 // checkDeadlock is called when no thread can run and none has a deadline. Once the program has been idle for a while
 // and nothing outside can wake it, checkDeadlock ends the run with a Deadlock and returns true.
-func (sc *scheduler) checkDeadlock() bool {
+func (h *hangs) checkDeadlock() bool {
 	const retransmission = 1500 * time.Millisecond // TCP may still deliver something, by the real clock
-	i := &sc.idle
-	if !sc.hang.detects || sc.hang.finding != nil || i.began.IsZero() || i.moves != sc.moves || i.nap < longestNap {
+	i := h.idle
+	if !h.detects || h.finding != nil || i.began.IsZero() || i.moves != h.progress.moves || i.nap < longestNap {
 		return false
 	}
-	connected := slices.ContainsFunc(sc.processes, func(p *process) bool { return p.isConnected() })
-	if connected && time.Since(i.began) < retransmission || sc.mayBeWoken() {
+	connected := slices.ContainsFunc(h.procs.processes, func(p *process) bool { return p.isConnected() })
+	if connected && time.Since(i.began) < retransmission || h.mayBeWoken() {
 		return false
 	}
-	sc.abort(Deadlock)
+	h.abort(Deadlock)
 	return true
 }
 
 // mayBeStuck reports whether the current test has run for so long that it should be checked for a deadlock. It goes by
 // system calls and virtual time, not real time, so the checks are deterministic.
-func (sc *scheduler) mayBeStuck() bool {
+func (h *hangs) mayBeStuck() bool {
 	const fewCalls, manyCalls = 1 << 11, 1 << 15
-	h := &sc.hang
 	if !h.detects || h.inspector == nil || h.inspector.pending == 0 || h.inspecting || h.finding != nil ||
-		sc.tests.current == "" {
+		h.tests.current == "" {
 		return false
 	}
-	calls := (sc.calls - h.calls) >> (2 * h.checks)
-	return calls >= manyCalls || calls >= fewCalls && time.Duration(sc.clock.now()-h.from) >= 10*time.Second
+	calls := (h.progress.calls - h.tests.startCalls) >> (2 * h.tests.stuckChecks)
+	return calls >= manyCalls || calls >= fewCalls && time.Duration(h.clock.now()-h.tests.startTime) >= 10*time.Second
 }
 
 // checkStuck is called before the scheduler picks the next thread. If mayBeStuck says so, it runs Go's leak detection,
 // and ends the run with a Deadlock if a test's goroutine can never wake.
-func (sc *scheduler) checkStuck() {
-	if !sc.mayBeStuck() {
+func (h *hangs) checkStuck() {
+	if !h.mayBeStuck() {
 		return
 	}
-	sc.hang.checks++
-	sc.inspect(true, func(all goroutines) {
+	h.tests.stuckChecks++
+	h.inspect(true, func(all goroutines) {
 		if len(all.where(goroutine.leaked).where(goroutine.runsTest)) > 0 {
-			sc.find(Deadlock, all)
-			sc.kill()
+			h.find(Deadlock, all)
+			h.kill()
 		}
 	})
+}
+
+// mayBeWoken reports whether an event outside the run could end some thread's wait, in which case the run is not
+// deadlocked. Signals and incoming connections count as such events, except while a test is running, since tests are
+// assumed not to wait for them.
+func (h *hangs) mayBeWoken() bool {
+	if h.external.followsRealTime() {
+		return true
+	}
+	if h.tests.current == "" && (h.network.listens && !h.network.private || h.awaitsSignals()) {
+		return true
+	}
+	for _, t := range slices.Concat(h.queue.blockedInCall, h.queue.waiting) {
+		fds, known := t.awaited()
+		if !known || slices.ContainsFunc(fds, func(fd uint64) bool { return h.external.leadsOutside(t.of.descriptor(fd)) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// awaitsSignals reports whether the root process may be waiting for a signal. For a Go program, it checks whether a
+// thread has os/signal.signal_recv on its stack. For any other program it returns true.
+func (h *hangs) awaitsSignals() bool {
+	const deepest = 8
+	p := h.procs.root
+	table := p.functions()
+	if table == nil {
+		return true
+	}
+	for _, t := range p.threads {
+		for frame, depth := t.regs.Rbp, 0; frame != 0 && depth < deepest; frame, depth = p.pointer(frame), depth+1 {
+			if table.nameAt(p.pointer(frame+8)) == "os/signal.signal_recv" {
+				return true
+			}
+		}
+	}
+	return false
 }

@@ -37,7 +37,7 @@ func (p *process) stoppedThread() int {
 }
 
 // hitHook handles a thread that hit an int3, and reports whether it was a hook. The stop takes no virtual time.
-func (sc *scheduler) hitHook(t *thread) bool {
+func (st *stepper) hitHook(t *thread) bool {
 	p := t.of
 	if len(p.hooks) == 0 || syscall.PtraceGetRegs(t.id, &t.regs) != nil {
 		return false
@@ -47,14 +47,14 @@ func (sc *scheduler) hitHook(t *thread) bool {
 	if h == nil {
 		return false
 	}
-	t.regs.Rip, t.changed, sc.stepped = at, true, true
+	t.regs.Rip, t.changed, st.progress.stepped = at, true, true
 	_ = poke(t.id, at, []byte{h.code})
 	if !h.stays {
 		delete(p.hooks, at)
 	}
 	h.hit(t)
 	if h.stays {
-		sc.stepped = sc.pastBreakpoint(t)
+		st.progress.stepped = st.pastBreakpoint(t)
 		_ = poke(t.id, at, []byte{int3})
 	}
 	return true

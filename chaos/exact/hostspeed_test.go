@@ -16,10 +16,10 @@ func TestCountingAllowsForTheHostsSpeed(t *testing.T) {
 	defer func() { hostSlowdown = measured }()
 
 	sc := newScheduler(c, Options{})
-	sc.spins.laps = laps{calls: sc.calls, done: 100e6, batch: c.laps(), cost: 10_000} // a second of work
+	sc.spins.laps = laps{calls: sc.progress.calls, done: 100e6, batch: c.laps(), cost: 10_000} // a second of work
 	for slowdown, want := range map[float64]bool{1: true, 3: false} {
 		hostSlowdown = func() float64 { return slowdown }
-		if got := sc.timedOut(6 * time.Second); got != want {
+		if got := sc.spins.timedOut(6 * time.Second); got != want {
 			t.Errorf("slowdown %v: counting is given up: %t, want %t", slowdown, got, want)
 		}
 	}

@@ -9,13 +9,10 @@ import (
 
 // idle tracks a period in which only an external event can wake the program. The clock then follows real time.
 type idle struct {
-	// outside is set once the program depends on something outside the run, such as another process or a kernel timer.
-	// From then on, idle time always passes in real time.
-	outside bool
-	moves   uint64    // scheduler.moves when the period began
-	began   time.Time // real time at which the period began; zero for none
-	from    uint64    // virtual time at which the period began
-	nap     time.Duration
+	moves uint64    // scheduler.moves when the period began
+	began time.Time // real time at which the period began; zero for none
+	from  uint64    // virtual time at which the period began
+	nap   time.Duration
 }
 
 const warnWaiting = "it waited for something outside, as another program, host, or its input"
@@ -26,8 +23,8 @@ const longestNap = 5 * time.Millisecond
 // much. first is the waiting thread with the earliest deadline, or nil; rest does not sleep past that deadline, and
 // wakes the thread when it is reached.
 func (sc *scheduler) rest(first *thread) {
-	i := &sc.idle
-	if i.began.IsZero() || i.moves != sc.moves {
+	i := sc.idle
+	if i.began.IsZero() || i.moves != sc.progress.moves {
 		i.began, i.from, i.nap = time.Now(), sc.clock.now(), 10*time.Microsecond
 	}
 	nap := i.nap
@@ -37,41 +34,41 @@ func (sc *scheduler) rest(first *thread) {
 	time.Sleep(nap)
 	i.nap = min(2*i.nap, longestNap)
 	sc.clock.reach(i.from + uint64(time.Since(i.began)))
-	i.moves = sc.moves
+	i.moves = sc.progress.moves
 	if first != nil && first.until <= sc.clock.now() {
-		sc.expired(first)
+		sc.queue.expired(first)
 		return
 	}
 	if i.nap == longestNap {
 		sc.wakeForSignals()
 	}
-	if i.nap == longestNap && (first != nil || !sc.hang.detects || sc.mayBeWoken()) {
+	if i.nap == longestNap && (first != nil || !sc.hang.detects || sc.hang.mayBeWoken()) {
 		sc.warnings.add(warnWaiting)
 	}
-	for _, t := range sc.waiting {
+	for _, t := range sc.queue.waiting {
 		if t.polls {
-			t.seen = sc.moves - 1 // make it poll again
+			t.seen = sc.progress.moves - 1 // make it poll again
 		}
 	}
 }
 
 // wakeForSignals wakes a thread if the program has pending signals, and detects whether the program was killed.
 func (sc *scheduler) wakeForSignals() {
-	root := sc.root.threads[0]
-	if sc.light != nil {
-		if n := sc.hears(0); n != nil {
-			sc.stranger(n)
+	root := sc.procs.root.threads[0]
+	if sc.mode.untraced {
+		if n := sc.light.hears(0); n != nil {
+			sc.light.stranger(n)
 		}
-		if id := sc.root.id; readSignals(id, id).shared != 0 {
-			_ = slices.ContainsFunc(slices.Clone(sc.waiting), sc.rouse)
+		if id := sc.procs.root.id; readSignals(id, id).shared != 0 {
+			_ = slices.ContainsFunc(slices.Clone(sc.queue.waiting), sc.signals.rouse)
 		}
 		return
 	}
-	if !slices.Contains(sc.blockedInCall, root) { // settle handles blocked threads, and needs their stops
+	if !slices.Contains(sc.queue.blockedInCall, root) { // settle handles blocked threads, and needs their stops
 		if _, _, err := stopped(oneThread, root.id, withoutWaiting); err != nil {
-			sc.ended(root)
+			sc.lifecycle.ended(root)
 			return
 		}
 	}
-	sc.signalled()
+	sc.lifecycle.signalled()
 }

@@ -93,18 +93,18 @@ func (in *inspector) listLeaks(t *thread, site instruction, then func(*thread, g
 // inspect arranges for the goroutines of the root process to be listed, whatever they are doing, and passed to the
 // callback. With leaks, it runs leak detection first. The listing must run on a goroutine, so inspect makes sysmon wake
 // the runtime's goroutine for periodic garbage collections, and uses that.
-func (sc *scheduler) inspect(leaks bool, then func(goroutines)) {
-	in, p := sc.hang.inspector, sc.root
+func (h *hangs) inspect(leaks bool, then func(goroutines)) {
+	in, p := h.inspector, h.procs.root
 	list := in.list
 	if leaks {
 		list = in.listLeaks
 	}
-	sc.hang.inspecting, sc.orders.paused = true, true
+	h.inspecting, h.orders.paused = true, true
 	p.hookOnce(in.trigger.at, func(t *thread) { t.skipCall(in.trigger, 1) })
 	p.hookOnce(in.start.at, func(t *thread) {
 		list(t, in.start, func(t *thread, all goroutines) {
 			t.skipCall(in.start, 0)
-			sc.hang.inspecting, sc.orders.paused = false, false
+			h.inspecting, h.orders.paused = false, false
 			then(all)
 		})
 	})
@@ -112,18 +112,18 @@ func (sc *scheduler) inspect(leaks bool, then func(goroutines)) {
 
 // wakeMonitor lets Go's sysmon thread run if inspect is waiting for it. While the program is idle, sysmon sleeps for up
 // to a minute, so the clock is advanced that far, and set back as soon as sysmon has woken.
-func (sc *scheduler) wakeMonitor() {
+func (h *hangs) wakeMonitor() {
 	const longestSleep = 61 * time.Second
-	p, in := sc.root, sc.hang.inspector
-	if !sc.hang.inspecting || p.hooks[in.trigger.at] == nil || !p.monitor.dozes {
+	p, in := h.procs.root, h.inspector
+	if !h.inspecting || p.hooks[in.trigger.at] == nil || !p.monitor.dozes {
 		return
 	}
 	if p.monitor.thread.futex == 0 {
-		sc.watch(p, 1, 0, true)
+		h.sysmon.watch(p, 1, 0, true)
 		return
 	}
-	p.hookOnce(in.sleep.next, func(*thread) { sc.rewind(&p.monitor) })
-	sc.watch(p, 1, longestSleep, true)
+	p.hookOnce(in.sleep.next, func(*thread) { h.sysmon.rewind(&p.monitor) })
+	h.sysmon.watch(p, 1, longestSleep, true)
 }
 
 // goroutine is an entry in the output of runtime.Stack.

@@ -9,17 +9,18 @@ import (
 
 // journal logs thread events, one per line. Two runs are identical for as long as their journals are.
 type journal struct {
-	to io.Writer // nil disables the journal
+	clock *clock
+	to    io.Writer // nil disables the journal
 }
 
-func (j *journal) call(sc *scheduler, t *thread) {
+func (j *journal) call(t *thread) {
 	if j.to != nil {
-		fmt.Fprintf(j.to, "%d thread %d call %d %x %x %x %x\n", sc.clock.now()-began, t.number, t.call(), t.argument(0), t.argument(1), t.argument(2), t.argument(3))
+		fmt.Fprintf(j.to, "%d thread %d call %d %x %x %x %x\n", j.clock.now()-began, t.number, t.call(), t.argument(0), t.argument(1), t.argument(2), t.argument(3))
 	}
 }
 
-func (j *journal) event(sc *scheduler, t *thread, what string, n int) {
+func (j *journal) event(t *thread, what string, n int) {
 	if j.to != nil {
-		fmt.Fprintf(j.to, "%d thread %d %s %d\n", sc.clock.now()-began, t.number, what, n)
+		fmt.Fprintf(j.to, "%d thread %d %s %d\n", j.clock.now()-began, t.number, what, n)
 	}
 }

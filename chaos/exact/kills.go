@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 )
 
@@ -15,6 +16,15 @@ import (
 //	SIGKILL   the process has exited, its files are closed, and its parent is woken
 //	SIGSTOP   stays pending, and the process is not scheduled until SIGCONT discards it
 //	others    a thread that can take the signal is runnable
+
+// signals makes threads runnable, or keeps them from running, as their pending signals require.
+type signals struct {
+	clock *clock
+	queue *runQueue
+
+	setxidPending []*thread         // have yet to receive sigSetxid
+	delivered     [65]atomic.Uint32 // signals delivered to the root process, by number
+}
 
 // signalCalls lists the system calls that send a signal. tgkill is left out, because Go's runtime uses it for
 // preemption.
@@ -49,47 +59,29 @@ func (s signalState) interrupts() bool {
 	return (s.own|s.shared)&^s.blocked&^s.ignored&(s.caught|^harmless) != 0
 }
 
-// signalled acts on the pending signals of all processes: it handles killed, stopped and continued processes, and wakes
-// threads that can take a signal.
-func (sc *scheduler) signalled() {
-	for _, p := range slices.Clone(sc.processes) {
-		if sc.over || sc.process(p.id) == nil {
-			continue
-		}
-		s := readSignals(p.id, p.id)
-		if s.shared.has(syscall.SIGKILL) {
-			sc.exited(p)
-			continue
-		}
-		if sc.pause(p, s.shared.has(syscall.SIGSTOP)); !p.paused && s.own|s.shared != 0 {
-			sc.deliver(p)
-		}
-	}
-}
-
 // pause sets whether the threads of p are kept from running, as between SIGSTOP and SIGCONT.
-func (sc *scheduler) pause(p *process, paused bool) {
+func (sg *signals) pause(p *process, paused bool) {
 	p.paused = paused
 	switch {
 	case !paused:
-		sc.ready, p.parked = append(sc.ready, p.parked...), nil
-	case sc.holder != nil && sc.holder.of == p:
-		sc.yield()
+		sg.queue.ready, p.parked = append(sg.queue.ready, p.parked...), nil
+	case sg.queue.holder != nil && sg.queue.holder.of == p:
+		sg.queue.yield()
 	}
 }
 
 // deliver wakes a waiting thread of p that can take a pending signal. It does nothing if such a thread is already
 // runnable, or is blocked in a real system call, which the kernel interrupts itself.
-func (sc *scheduler) deliver(p *process) {
+func (sg *signals) deliver(p *process) {
 	takes := func(t *thread) bool { return t.of == p && readSignals(p.id, t.id).interrupts() }
-	if sc.holder != nil && takes(sc.holder) || slices.ContainsFunc(sc.ready, takes) {
+	if sg.queue.holder != nil && takes(sg.queue.holder) || slices.ContainsFunc(sg.queue.ready, takes) {
 		return
 	}
-	if slices.ContainsFunc(sc.blockedInCall, takes) {
+	if slices.ContainsFunc(sg.queue.blockedInCall, takes) {
 		return
 	}
 	for _, t := range p.threads {
-		if t != p.monitor.thread && takes(t) && sc.rouse(t) {
+		if t != p.monitor.thread && takes(t) && sg.rouse(t) {
 			return
 		}
 	}
@@ -97,21 +89,21 @@ func (sc *scheduler) deliver(p *process) {
 
 // rouse interrupts a thread's emulated wait with EINTR, so that it can take a pending signal. It reports whether the
 // thread was in such a wait.
-func (sc *scheduler) rouse(t *thread) bool {
+func (sg *signals) rouse(t *thread) bool {
 	m := &t.of.monitor
-	waits := !t.held && !t.resting && slices.Contains(sc.waiting, t) || m.thread == t && m.dozes
+	waits := !t.held && !t.resting && slices.Contains(sg.queue.waiting, t) || m.thread == t && m.dozes
 	if waits {
-		sc.reportRemainder(t)
+		reportRemainder(t, sg.clock.now())
 		t.fail(syscall.EINTR)
-		sc.woken(t)
+		sg.queue.woken(t)
 	}
 	return waits
 }
 
 // reportRemainder writes the remaining time to the program's memory when a wait ends early, for the system calls that
 // return it: nanosleep, clock_nanosleep and select.
-func (sc *scheduler) reportRemainder(t *thread) {
-	left := min(t.until-1, never) - min(t.until-1, sc.clock.now()) // until is 0 for an endless wait
+func reportRemainder(t *thread, now uint64) {
+	left := min(t.until-1, never) - min(t.until-1, now) // until is 0 for an endless wait
 	var at uint64
 	switch {
 	case t.call() == syscall.SYS_NANOSLEEP:

@@ -56,24 +56,24 @@ type laps struct {
 func picoseconds(n uint64) time.Duration { return time.Duration(n / 1000) }
 
 // hitCounter handles a thread that hit an int3 instruction, and reports whether that was the trap of a lap counter.
-func (sc *scheduler) hitCounter(t *thread) bool {
-	cs, l := &t.of.breakpoints.counters, &sc.spins.laps
+func (s *spinner) hitCounter(t *thread) bool {
+	cs, l := &t.of.breakpoints.counters, &s.laps
 	if len(cs.all) == 0 || syscall.PtraceGetRegs(t.id, &t.regs) != nil || !cs.contains(t.regs.Rip-1) {
 		return false
 	}
 	c := cs.all[(t.regs.Rip-1-cs.area)/counterSize]
-	t.regs.Rip, t.changed, sc.stepped = c.at, true, true
-	if l.calls != sc.calls {
-		l.calls, l.done, l.batch = sc.calls, 0, firstBatch
+	t.regs.Rip, t.changed, s.progress.stepped = c.at, true, true
+	if l.calls != s.progress.calls {
+		l.calls, l.done, l.batch = s.progress.calls, 0, firstBatch
 	}
 	l.done, l.batch, l.cost = l.done+uint64(l.batch), firstBatch, 0
-	sc.clock.setLaps(l.batch)
-	near, due := sc.workDue()
+	s.clock.setLaps(l.batch)
+	near, due := s.workDue()
 	if c.traps++; due == 0 {
 		c.remove(t)
 		return true
 	}
-	if c.traps&(c.traps-1) == 0 && !sc.probeLaps(t, c) { // probes are costly, so they back off
+	if c.traps&(c.traps-1) == 0 && !s.probeLaps(t, c) { // probes are costly, so they back off
 		return true
 	}
 	work := picoseconds(l.done * c.cost)
@@ -82,29 +82,29 @@ func (sc *scheduler) hitCounter(t *thread) bool {
 		c.remove(t)
 	case work < due: // batches grow, so that the watchdog has its turn between traps
 		l.batch, l.cost = uint32(min(uint64(due-work)*1000/c.cost+1, 8*l.done, math.MaxUint32)), c.cost
-		sc.clock.setLaps(l.batch)
+		s.clock.setLaps(l.batch)
 	case t.regs.Rip == c.at:
-		sc.endTurn(t, near)
+		s.endTurn(t, near)
 	default: // the probe has moved the thread, perhaps to where it cannot be preempted
 		l.batch = 1
-		sc.clock.setLaps(l.batch)
+		s.clock.setLaps(l.batch)
 	}
 	return true
 }
 
 // workDue returns the amount of work (estimated CPU time) after which a flag loop that makes no system call is
 // preempted, or 0 if the loop is left to the watchdog. near reports whether a timer expires within nearTimer.
-func (sc *scheduler) workDue() (near bool, due time.Duration) {
-	l, now, next := &sc.spins.laps, sc.clock.now(), uint64(never)
-	for _, p := range sc.processes {
+func (s *spinner) workDue() (near bool, due time.Duration) {
+	l, now, next := &s.laps, s.clock.now(), uint64(never)
+	for _, p := range s.procs.processes {
 		next = min(next, p.nextTimer())
 	}
-	if first := sc.first(); first != nil {
+	if first := s.queue.first(); first != nil {
 		next = min(next, first.until)
 	}
 	near = next < now+uint64(nearTimer)
 	switch {
-	case sc.spins.timed || l.turns >= mostTurns:
+	case s.timed || l.turns >= mostTurns:
 		return near, 0
 	case l.advances || !near && l.turns > 0:
 		return near, slice
@@ -117,19 +117,19 @@ func (sc *scheduler) workDue() (near bool, due time.Duration) {
 // probeLaps single-steps a few laps of c's loop to estimate the time of one, and lowers c.cost to that estimate. If the
 // loop changes no state, c.cost becomes 0, so that the counter is removed: the watchdog preempts such a loop
 // deterministically, and much sooner. probeLaps returns false if another event interrupted the stepping.
-func (sc *scheduler) probeLaps(t *thread, c *counter) bool {
+func (s *spinner) probeLaps(t *thread, c *counter) bool {
 	_ = syscall.PtraceSetRegs(t.id, &t.regs)
-	code, _, repeats, ok := sc.record(t)
+	code, _, repeats, ok := s.stepper.record(t)
 	if repeats {
 		var changes bool
-		if changes, ok = sc.checkLap(t, len(code)); !changes {
+		if changes, ok = s.stepper.checkLap(t, len(code)); !changes {
 			c.cost = 0
 			return ok
 		}
 		code = append(code, c.at)
 	}
 	// A thread that is left inside the counting code would overwrite the lap count that is set next.
-	if !ok || !sc.stride(t, 0) {
+	if !ok || !s.stepper.stride(t, 0) {
 		return false
 	}
 	if cost := t.of.lapCost(code); c.cost == 0 || cost != 0 && cost < c.cost {
@@ -170,32 +170,32 @@ func (p *process) lapCost(code []uint64) uint64 {
 // near says whether a timer expires soon. Once near has been true, each later turn advances the virtual clock by
 // turnTakes. Earlier turns do not: with no timer near, the loop is expected to end by itself, or when a runnable
 // goroutine sets the flag.
-func (sc *scheduler) endTurn(t *thread, near bool) {
-	s, l := &sc.spins, &sc.spins.laps
+func (s *spinner) endTurn(t *thread, near bool) {
+	l := &s.laps
 	if l.advances {
-		sc.clock.pass(uint64(turnTakes - time.Millisecond)) // turnOver adds the rest
+		s.clock.pass(uint64(turnTakes - time.Millisecond)) // turnOver adds the rest
 		if s.thread == t && s.began != 0 {
 			l.spent += t.spent() - s.began
 		}
 	}
 	l.done, l.turns, l.advances = 0, l.turns+1, l.advances || near
 	if l.advances && l.turns >= mostTurns || exceeds(l.spent, turnsLimit) {
-		sc.warnings.add(warnComputed)
+		s.warnings.add(warnComputed)
 		s.timed = true
 	}
 	s.forget()
-	s.turns, sc.stepped = 0, false
-	sc.turnOver(t)
+	s.turns, s.progress.stepped = 0, false
+	s.turnOver(t)
 }
 
 // discountLaps returns computed, a thread's CPU time, minus the estimated overhead of counting loop iterations (laps).
 // awaited reports whether the laps are running fast enough for the watchdog to wait for the counter's trap instead of
 // preempting the thread itself.
-func (sc *scheduler) discountLaps(computed time.Duration) (own time.Duration, awaited bool) {
-	l := &sc.spins.laps
-	if l.calls != sc.calls || l.cost == 0 || sc.spins.timed {
+func (s *spinner) discountLaps(computed time.Duration) (own time.Duration, awaited bool) {
+	l := &s.laps
+	if l.calls != s.progress.calls || l.cost == 0 || s.timed {
 		return computed, false
 	}
-	done := l.done + uint64(l.batch-sc.clock.laps())
+	done := l.done + uint64(l.batch-s.clock.laps())
 	return computed - picoseconds(done*counterCosts), !exceeds(computed, slowest*picoseconds(done*l.cost))
 }

@@ -30,9 +30,13 @@ const lockWait = time.Minute
 // handovers are the functions through which package sync wakes a goroutine that waits for a lock.
 var handovers = []string{"internal/sync.runtime_Semrelease", "sync.runtime_Semrelease"}
 
-// leakCheck is the state of Options.Leaks.
+// leakCheck implements Options.Leaks: it fails a test binary whose goroutines are blocked for good after its last test.
 type leakCheck struct {
-	wanted, checking, done bool
+	progress *progress
+	tests    *tests
+	hang     *hangs
+
+	wanted, done bool
 
 	site  instruction
 	sleep function
@@ -42,8 +46,8 @@ type leakCheck struct {
 
 // prepareLeakCheck sets a breakpoint that starts the leak check after the last test. It returns errNoLeakCheck if the
 // program lacks a function that the check needs.
-func (sc *scheduler) prepareLeakCheck(p *process) error {
-	l, in := &sc.leaks, sc.hang.inspector
+func (l *leakCheck) prepareLeakCheck(p *process) error {
+	in := l.hang.inspector
 	if in == nil || in.pending == 0 {
 		return errNoLeakCheck
 	}
@@ -54,35 +58,35 @@ func (sc *scheduler) prepareLeakCheck(p *process) error {
 		return errNoLeakCheck
 	}
 	p.hookOnce(l.site.at, func(t *thread) {
-		l.checking, l.regs, l.calls, sc.tests.current = true, t.regs, sc.calls, ""
-		sc.windDown(t, windDown)
+		l.hang.checkingLeaks, l.regs, l.calls, l.tests.current = true, t.regs, l.progress.calls, ""
+		l.windDown(t, windDown)
 	})
 	return nil
 }
 
 // windDown makes the main goroutine sleep for each of sleeps in turn, and then checks the other goroutines for leaks.
 // It stops sleeping early if none remain, or after windDownCalls system calls.
-func (sc *scheduler) windDown(t *thread, sleeps []time.Duration) {
-	l, in := &sc.leaks, sc.hang.inspector
-	if len(sleeps) == 0 || sc.calls-l.calls > windDownCalls {
-		in.listLeaks(t, l.site, sc.judgeLeaks)
+func (l *leakCheck) windDown(t *thread, sleeps []time.Duration) {
+	in := l.hang.inspector
+	if len(sleeps) == 0 || l.progress.calls-l.calls > windDownCalls {
+		in.listLeaks(t, l.site, l.judgeLeaks)
 		return
 	}
 	in.list(t, l.site, func(t *thread, all goroutines) {
 		if len(all) == 0 {
-			sc.endLeakCheck(t, nil)
+			l.endLeakCheck(t, nil)
 			return
 		}
-		t.callInstead(l.site, l.sleep, [4]uint64{uint64(sleeps[0])}, func(t *thread) { sc.windDown(t, sleeps[1:]) })
+		t.callInstead(l.site, l.sleep, [4]uint64{uint64(sleeps[0])}, func(t *thread) { l.windDown(t, sleeps[1:]) })
 	})
 }
 
 // judgeLeaks decides which of the goroutines that remain after leak detection are leaked. If the collector found none
 // but some wait for a mutex, it checks those again after lockWait.
-func (sc *scheduler) judgeLeaks(t *thread, all goroutines) {
-	l, waiters := &sc.leaks, all.where(goroutine.waitsForLock)
+func (l *leakCheck) judgeLeaks(t *thread, all goroutines) {
+	waiters := all.where(goroutine.waitsForLock)
 	if leaked := all.where(goroutine.leaked); len(leaked) > 0 || len(waiters) == 0 {
-		sc.endLeakCheck(t, leaked)
+		l.endLeakCheck(t, leaked)
 		return
 	}
 	for _, name := range handovers {
@@ -91,8 +95,8 @@ func (sc *scheduler) judgeLeaks(t *thread, all goroutines) {
 		}
 	}
 	t.callInstead(l.site, l.sleep, [4]uint64{uint64(lockWait)}, func(t *thread) {
-		sc.hang.inspector.listLeaks(t, l.site, func(t *thread, all goroutines) {
-			sc.endLeakCheck(t, all.where(func(g goroutine) bool {
+		l.hang.inspector.listLeaks(t, l.site, func(t *thread, all goroutines) {
+			l.endLeakCheck(t, all.where(func(g goroutine) bool {
 				waited := slices.ContainsFunc(waiters, func(w goroutine) bool { return w.id == g.id })
 				return g.leaked() || waited && g.waitsForLock()
 			}))
@@ -102,11 +106,10 @@ func (sc *scheduler) judgeLeaks(t *thread, all goroutines) {
 
 // endLeakCheck resumes testing.(*M).Run, which the leak check stopped at its call of runFuzzing. If leaked is empty,
 // the call proceeds. Otherwise endLeakCheck records a Leak and makes the call return false, so the tests fail.
-func (sc *scheduler) endLeakCheck(t *thread, leaked goroutines) {
-	l := &sc.leaks
-	l.checking, l.done = false, true
+func (l *leakCheck) endLeakCheck(t *thread, leaked goroutines) {
+	l.hang.checkingLeaks, l.done = false, true
 	if len(leaked) > 0 {
-		sc.find(Leak, leaked)
+		l.hang.find(Leak, leaked)
 		t.skipCall(l.site, 0)
 		return
 	}

@@ -3,7 +3,6 @@
 package exact
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -16,8 +15,16 @@ import (
 // only until it starts. After that, seccomp notifications report its system calls, and each thread waits in its call
 // until it is scheduled. A new thread is discovered at its first call. A thread that makes no call cannot be preempted.
 
-// light is the scheduler's state for a light run.
+// light resumes the threads of an untraced run, and receives their system calls, through seccomp notifications.
 type light struct {
+	clock     *clock
+	procs     *processTable
+	warnings  *warnings
+	queue     *runQueue
+	poller    *poller
+	lifecycle *lifecycle
+	emulator  *emulator
+
 	notices notices
 	// early is a notification of the running thread's next call that arrived while the scheduler was waiting for a new
 	// thread's first call, or nil.
@@ -35,73 +42,72 @@ var makers = []uint32{syscall.SYS_CLONE, sysClone3, syscall.SYS_FORK, syscall.SY
 // exits.
 func (sc *scheduler) passLightly() {
 	defer func() { _ = syscall.Close(int(sc.light.notices)) }()
-	_ = syscall.PtraceDetach(sc.root.id) // if it was killed, the first notification shows that
-	for !sc.over {
-		t := sc.holder
+	_ = syscall.PtraceDetach(sc.procs.root.id) // if it was killed, the first notification shows that
+	for !sc.procs.over {
+		t := sc.queue.holder
 		if t == nil {
 			sc.next()
 			continue
 		}
 		if !t.polls {
-			sc.moves++
+			sc.progress.moves++
 		}
 		sc.setAlarm(t)
-		sc.goOn(t)
-		if sc.over || sc.holder != t {
+		sc.light.goOn(t)
+		if sc.procs.over || sc.queue.holder != t {
 			continue
 		}
-		sc.calls++
+		sc.progress.calls++
 		sc.clock.pass(callTakes)
 		sc.clock.called()
-		sc.journal.call(sc, t)
-		sc.decideLightly(t)
-		sc.overdue()
-		if t == sc.holder && sc.clock.now() >= t.since+uint64(slice) && t.idles() {
-			sc.interrupt(t)
+		sc.journal.call(t)
+		sc.light.decideLightly(t)
+		sc.queue.overdue()
+		if t == sc.queue.holder && sc.clock.now() >= t.since+uint64(slice) && t.idles() {
+			sc.sysmon.interrupt(t)
 		}
 	}
 }
 
 // goOn resumes the running thread t by answering its pending system call, and waits for its next one.
-func (sc *scheduler) goOn(t *thread) {
-	l := sc.light
+func (l *light) goOn(t *thread) {
 	made := !t.changed // the kernel executes the call
 	bears := t.notice != 0 && made && slices.Contains(makers, uint32(t.call()))
 	var flags, cleared uint64
 	if bears {
-		flags, cleared = sc.cloneFlags(t)
+		flags, cleared = cloneFlags(t)
 	}
 	if t.notice != 0 {
 		l.notices.answer(t.notice, int64(t.regs.Rax), made)
 	}
 	t.changed, t.notice = false, 0
 	if t.exits {
-		sc.leaves(t)
+		l.leaves(t)
 		return
 	}
 	if bears {
-		sc.birth(t, flags, cleared)
+		l.birth(t, flags, cleared)
 	}
-	for !sc.over {
+	for !l.procs.over {
 		n := l.early
 		l.early = nil
 		if n == nil {
-			n = sc.hears(-1)
+			n = l.hears(-1)
 		}
 		if n != nil && int(n.thread) == t.id {
 			t.hear(n)
 			return
 		}
 		if n != nil {
-			sc.stranger(n)
+			l.stranger(n)
 		}
 	}
 }
 
 // hears returns the next system call of any thread, or nil on timeout or if the program has exited.
-func (sc *scheduler) hears(within time.Duration) *notice {
-	n, ok, over := sc.light.notices.next(within)
-	sc.over = sc.over || over
+func (l *light) hears(within time.Duration) *notice {
+	n, ok, over := l.notices.next(within)
+	l.procs.over = l.procs.over || over
 	if !ok {
 		return nil
 	}
@@ -110,9 +116,9 @@ func (sc *scheduler) hears(within time.Duration) *notice {
 
 // stranger handles a system call from a thread that the scheduler does not know, which must belong to a child process.
 // It lets the call proceed and warns that the run may not repeat.
-func (sc *scheduler) stranger(n *notice) {
-	sc.warnings.add("it started another program")
-	sc.light.notices.answer(n.id, 0, true)
+func (l *light) stranger(n *notice) {
+	l.warnings.add("it started another program")
+	l.notices.answer(n.id, 0, true)
 }
 
 // hear fills in the thread's registers from a notification, as if it were traced.
@@ -124,32 +130,32 @@ func (t *thread) hear(n *notice) {
 
 // birth waits for the first system call of the thread that t has just created, and registers the new thread. That call
 // may arrive after t's own next call, and may be delayed on a busy machine.
-func (sc *scheduler) birth(t *thread, flags, cleared uint64) {
-	n := sc.hears(-1)
+func (l *light) birth(t *thread, flags, cleared uint64) {
+	n := l.hears(-1)
 	if n != nil && int(n.thread) == t.id {
-		sc.light.early = n
+		l.early = n
 		if !t.of.hasOthers() {
 			return // the call has failed
 		}
-		n = sc.hears(-1)
+		n = l.hears(-1)
 	}
 	if n == nil {
 		return
 	}
 	const sameProcess, clears = 0x10000, 0x200000 // CLONE_THREAD, CLONE_CHILD_CLEARTID
 	if flags&sameProcess == 0 {
-		sc.stranger(n)
+		l.stranger(n)
 		return
 	}
-	sc.threads++
-	born := &thread{id: int(n.thread), of: t.of, number: sc.threads}
+	l.procs.threads++
+	born := &thread{id: int(n.thread), of: t.of, number: l.procs.threads}
 	if flags&clears != 0 {
 		born.cleared = cleared
 	}
 	born.hear(n)
 	t.of.add(born)
 	t.of.monitor.find(born)
-	sc.ready = append(sc.ready, born)
+	l.queue.push(born)
 }
 
 // hasOthers reports whether the process has a thread that the scheduler does not know yet.
@@ -161,31 +167,31 @@ func (p *process) hasOthers() bool {
 }
 
 // leaves waits until an exiting thread is gone.
-func (sc *scheduler) leaves(t *thread) {
+func (l *light) leaves(t *thread) {
 	for nap := time.Microsecond; ; nap = min(2*nap, time.Millisecond) {
 		if s := t.state(); s == 0 || s == 'Z' || s == 'X' {
 			break
 		}
 		time.Sleep(nap)
 	}
-	sc.ended(t)
+	l.lifecycle.ended(t)
 }
 
 // decideLightly handles a thread's system call in a light run, as decide does in a traced one. Without ptrace, a call
 // can be emulated or executed, but its arguments and result cannot be modified.
-func (sc *scheduler) decideLightly(t *thread) {
+func (l *light) decideLightly(t *thread) {
 	switch call := t.call(); call {
 	case syscall.SYS_EPOLL_WAIT, syscall.SYS_EPOLL_PWAIT, sysEpollPwait2:
-		sc.clock.pass(pollTakes)
-		t.until = sc.pollEnds(t)
-		sc.lookNow(t)
+		l.clock.pass(pollTakes)
+		t.until = l.poller.pollEnds(t)
+		l.poller.lookNow(t)
 	case syscall.SYS_FUTEX, syscall.SYS_SCHED_YIELD, syscall.SYS_NANOSLEEP, syscall.SYS_CLOCK_NANOSLEEP, syscall.SYS_EXIT, sysGetrandom,
 		syscall.SYS_SCHED_GETAFFINITY, syscall.SYS_CLOCK_GETTIME, syscall.SYS_GETTIMEOFDAY, syscall.SYS_TIME, syscall.SYS_SETPRIORITY,
 		syscall.SYS_READLINKAT:
-		sc.decide(t)
+		l.emulator.decide(t)
 		t.toEnd, t.blocks = false, false
 	case syscall.SYS_BIND, syscall.SYS_CONNECT, syscall.SYS_ACCEPT, syscall.SYS_ACCEPT4, syscall.SYS_SENDTO, syscall.SYS_RECVFROM:
-		sc.warnings.add("it used the network")
+		l.warnings.add("it used the network")
 	}
 }
 
@@ -199,42 +205,26 @@ func (t *thread) hidePath() {
 	}
 }
 
-// lookNow handles a thread's epoll wait by polling without blocking. It answers the call if a descriptor is ready, the
-// poll fails or the timeout has expired, and otherwise deschedules the thread.
-func (sc *scheduler) lookNow(t *thread) {
-	n, err := pollNow(t.of.id, int(t.argument(0)), t.argument(1), int(t.argument(2)))
-	if e := syscall.Errno(0); errors.As(err, &e) && e != syscall.EINTR {
-		n = -int64(e)
-	}
-	if n != 0 || t.until != 0 && t.until <= sc.clock.now() {
-		t.until, t.polls = 0, false
-		t.answer(n)
-		return
-	}
-	t.polls, t.seen = true, sc.moves
-	sc.wait(t.until)
-}
-
-// listenLightly asks the kernel to report system calls without ptrace. It returns nil if that is not supported.
-func (m *image) listenLightly() (*light, error) {
+// listenLightly asks the kernel to report system calls without ptrace. ok is false if that is not supported.
+func (m *image) listenLightly() (n notices, ok bool, err error) {
 	const setFilter, newListener, onlyKilled = 1, 1 << 3, 1 << 5 // signals do not interrupt the wait
 	input, err := takeDescriptor(m.in.id, 0)                     // tried first, since a filter cannot be removed
 	if err != nil {
-		return nil, nil
+		return 0, false, nil
 	}
 	_ = syscall.Close(input)
 	at, err := m.writeFilter(lightFilter())
 	if err != nil {
-		return nil, err
+		return 0, false, err
 	}
 	listener, err := m.in.call(sysSeccomp, setFilter, newListener|onlyKilled, at)
 	if err != nil {
-		return nil, nil // an older kernel: fall back to tracing
+		return 0, false, nil // an older kernel: fall back to tracing
 	}
 	fd, err := takeDescriptor(m.in.id, int(listener))
 	if err != nil {
-		return nil, err
+		return 0, false, err
 	}
 	_, err = m.in.call(syscall.SYS_CLOSE, listener)
-	return &light{notices: notices(fd)}, err
+	return notices(fd), true, err
 }

@@ -3,10 +3,17 @@
 package exact
 
 import (
-	"slices"
 	"syscall"
 	"time"
 )
+
+// sysmonDriver preempts goroutines, and frees the Ps of blocked ones, by letting Go's sysmon thread run at chosen
+// points.
+type sysmonDriver struct {
+	clock *clock
+	procs *processTable
+	queue *runQueue
+}
 
 // monitor controls sysmon, the thread of Go's runtime that takes the P from goroutines that run for long or block in a
 // system call. Sysmon would act by real time, so it is parked, and given turns only when needed.
@@ -31,10 +38,10 @@ func (m *monitor) find(t *thread) {
 
 // interrupt deschedules t, and lets Go's sysmon preempt its goroutine. Sysmon does that only after it has seen a time
 // slice pass, so the clock is advanced for sysmon and set back before any other thread runs.
-func (sc *scheduler) interrupt(t *thread) {
-	sc.ready = append(sc.ready, t)
-	sc.holder = nil
-	sc.watch(t.of, 2, slice, true)
+func (d *sysmonDriver) interrupt(t *thread) {
+	d.queue.push(t)
+	d.queue.holder = nil
+	d.watch(t.of, 2, slice, true)
 }
 
 // idles reports whether the thread can be preempted now: it is not in the middle of a system call, is not exiting, and
@@ -46,7 +53,7 @@ func (t *thread) idles() bool {
 // watch lets the sysmon thread of p run the given number of iterations (turns) of its loop. The clock advances by step
 // before each, and is set back afterwards if hidden is set. If sysmon is parked, watch schedules it next and returns
 // true. If the program has already woken it, the iterations begin when it would next sleep.
-func (sc *scheduler) watch(p *process, turns int, step time.Duration, hidden bool) bool {
+func (d *sysmonDriver) watch(p *process, turns int, step time.Duration, hidden bool) bool {
 	m := &p.monitor
 	if m.thread == nil {
 		return false
@@ -55,19 +62,19 @@ func (sc *scheduler) watch(p *process, turns int, step time.Duration, hidden boo
 	if !m.dozes {
 		return false
 	}
-	sc.waiting = without(sc.waiting, m.thread)
-	sc.look(m)
-	sc.ready = slices.Insert(sc.ready, 0, m.thread)
+	d.queue.waiting = without(d.queue.waiting, m.thread)
+	d.look(m)
+	d.queue.pushFront(m.thread)
 	return true
 }
 
 // look starts one iteration of sysmon's loop: it advances the clock by m.step and ends sysmon's sleep.
-func (sc *scheduler) look(m *monitor) {
+func (d *sysmonDriver) look(m *monitor) {
 	m.turns--
 	if m.hides && m.before == 0 {
-		m.before = sc.clock.now()
+		m.before = d.clock.now()
 	}
-	sc.clock.pass(m.step)
+	d.clock.pass(m.step)
 	if m.thread.futex != 0 {
 		m.thread.fail(syscall.ETIMEDOUT)
 	} else {
@@ -79,32 +86,57 @@ func (sc *scheduler) look(m *monitor) {
 
 // doze handles a sleep of the sysmon thread t. It starts the next iteration if any are left, and otherwise parks the
 // thread.
-func (sc *scheduler) doze(t *thread) {
+func (d *sysmonDriver) doze(t *thread) {
 	m := &t.of.monitor
 	if m.turns > 0 {
-		sc.look(m)
+		d.look(m)
 		return
 	}
-	sc.rewind(m)
+	d.rewind(m)
 	m.dozes = true
-	sc.holder = nil
+	d.queue.holder = nil
 }
 
 // hideTime is called before thread t resumes. It undoes the clock advances that were meant only for a sysmon thread
 // other than t. Such advances can still be in effect, because another thread may run between two iterations of sysmon
 // while sysmon waits for a lock.
-func (sc *scheduler) hideTime(t *thread) {
-	for _, p := range sc.processes {
+func (d *sysmonDriver) hideTime(t *thread) {
+	for _, p := range d.procs.processes {
 		if p.monitor.thread != t {
-			sc.rewind(&p.monitor)
+			d.rewind(&p.monitor)
 		}
 	}
 }
 
 // rewind sets the clock back to where it was before the advances that were meant only for m's sysmon thread.
-func (sc *scheduler) rewind(m *monitor) {
+func (d *sysmonDriver) rewind(m *monitor) {
 	if m.before != 0 {
-		sc.clock.set(m.before)
+		d.clock.set(m.before)
 		m.before = 0
+	}
+}
+
+// timeOver is called when the running thread's time slice is over. It preempts the thread's goroutine or, if the thread
+// is in Go's scheduler, the next goroutine that it enters.
+func (d *sysmonDriver) timeOver(t *thread) {
+	switch {
+	case t.of.guarded:
+	case t.of.enters() != nil && t.schedules():
+		t.of.guard()
+	default: // with an unknown scheduler, sysmon may find no goroutine
+		d.interrupt(t)
+	}
+}
+
+// handOver lets Go's sysmon thread run, so that it takes the P from t and gives it to another thread. t is blocked in a
+// system call.
+func (d *sysmonDriver) handOver(t *thread) { d.watch(t.of, 3, slice, true) }
+
+// replace is like handOver, for a thread that waits in a system call that the scheduler emulates. It does nothing
+// unless a goroutine made the call: most of these calls come from Go's own scheduler, and then there is no P to hand
+// over.
+func (d *sysmonDriver) replace(t *thread) {
+	if g := t.goroutine(); g != 0 && !t.schedules() {
+		d.handOver(t)
 	}
 }

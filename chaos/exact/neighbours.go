@@ -16,24 +16,24 @@ import (
 
 // meetNeighbour records that the program communicates with a local program outside the run. It raises a warning, and
 // makes idle time pass in real time from now on.
-func (sc *scheduler) meetNeighbour() {
-	sc.idle.outside = true
-	sc.warnings.add("it talked to a program that it did not start")
+func (ew *externalWaits) meetNeighbour() {
+	ew.outside = true
+	ew.warnings.add("it talked to a program that it did not start")
 }
 
 // neighbourAt reports whether a local program outside the run listens on port, which the thread's system call uses. It
 // checks a port only at its first use, and returns false for later uses and for bind. In a private network it always
 // returns false, but sets network.reachedOut if the host has a listener on the port.
-func (sc *scheduler) neighbourAt(t *thread, port uint16) bool {
-	if _, chosen := sc.ports.real[port]; chosen || sc.ports.known[port] {
+func (nw *network) neighbourAt(t *thread, port uint16) bool {
+	if _, chosen := nw.ports.real[port]; chosen || nw.ports.known[port] {
 		return false
 	}
-	sc.ports.known[port] = true
+	nw.ports.known[port] = true
 	if t.call() == syscall.SYS_BIND {
 		return false
 	}
-	if sc.network.private {
-		sc.network.reachedOut = sc.network.reachedOut || hasListener(os.Getpid(), port)
+	if nw.private {
+		nw.reachedOut = nw.reachedOut || hasListener(os.Getpid(), port)
 		return false
 	}
 	return hasListener(t.of.id, port)
@@ -56,7 +56,7 @@ func hasListener(process int, port uint16) bool {
 
 // namesPath handles bind, connect or sendto with a socket address that has no port. If it names a Unix socket that the
 // program did not create, a successful call means that it talks to a process outside the run.
-func (sc *scheduler) namesPath(t *thread, at, size uint64) {
+func (nw *network) namesPath(t *thread, at, size uint64) {
 	address := make([]byte, min(uint32(size), syscall.SizeofSockaddrUnix))
 	if len(address) <= 2 || !readMemory(t.of.id, at, address) || address[0] != syscall.AF_UNIX {
 		return
@@ -64,14 +64,14 @@ func (sc *scheduler) namesPath(t *thread, at, size uint64) {
 	name, _, _ := bytes.Cut(bytes.TrimLeft(address[2:], "\x00"), []byte{0})
 	last := path.Base(string(name)) // several paths lead to one socket
 	if t.call() == syscall.SYS_BIND {
-		sc.paths[last] = true
+		nw.paths[last] = true
 	}
-	if !sc.paths[last] {
+	if !nw.paths[last] {
 		t.toEnd, t.after = true, func() {
 			if int64(t.regs.Rax) >= 0 {
-				sc.meetNeighbour()
-			} else if address[2] == 0 && sc.network.private { // abstract names belong to a network namespace
-				sc.network.reachedOut = true
+				nw.external.meetNeighbour()
+			} else if address[2] == 0 && nw.private { // abstract names belong to a network namespace
+				nw.reachedOut = true
 			}
 		}
 	}

@@ -18,11 +18,20 @@ import (
 
 const lackOfNetwork = "a network of its own (network and user namespaces)"
 
-// network is the state of Options.PrivateNetwork.
+// network makes the program's sockets deterministic: it assigns their ports (ports.go), and detects peers outside the run
+// (neighbours.go) and TCP's use of real time (bursts.go, prompttcp.go).
 type network struct {
+	mode     *mode
+	warnings *warnings
+	external *externalWaits
+
 	wanted     bool
 	private    bool
 	reachedOut bool // the program tried to reach something that only the host's network has
+	listens    bool // the program has bound a socket
+	ports      portNumbers
+	paths      map[string]bool // the names of the program's Unix sockets
+	tcp        *tcpWatch       // nil unless the run is sealed
 }
 
 // namespaces returns the flags for unshare that give a program a working private network, or 0 if none do. It tries

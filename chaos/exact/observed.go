@@ -3,7 +3,6 @@
 package exact
 
 import (
-	"bytes"
 	"path"
 	"slices"
 	"strings"
@@ -23,6 +22,18 @@ const (
 	// intercepted calls, which do; otherwise a loop that polls for a file would never time out.
 	maxObserved = 1000
 )
+
+// callAuditor handles the system calls in observedCalls.
+type callAuditor struct {
+	mode     *mode
+	procs    *processTable
+	progress *progress
+	warnings *warnings
+	external *externalWaits
+	files    *fileClock
+
+	inARow int // observed calls since the last intercepted one
+}
 
 const warnNumbers = "it got the number of a process or thread, which the system chooses"
 
@@ -44,31 +55,26 @@ var observedCalls = append([]uint32{
 	syscall.SYS_UTIME, syscall.SYS_UTIMES, syscall.SYS_FUTIMESAT, syscall.SYS_UTIMENSAT,
 }, changingCalls...)
 
-// observesCall reports whether the thread's pending system call is one of observedCalls, and the run observes those.
-func (sc *scheduler) observesCall(t *thread) bool {
-	return sc.observes && slices.Contains(observedCalls, uint32(t.call()))
-}
-
 // observeCall handles the running thread's system call if it is one of observedCalls, usually by raising a warning. It
 // returns true if the caller should just resume the thread, without changing the schedule or the clock. After
 // maxObserved such calls in a row it returns false (except for sysmon), so that a loop of them can be preempted.
-func (sc *scheduler) observeCall(t *thread) bool {
-	if !sc.observesCall(t) || t.again != nil {
-		sc.inARow = 0
+func (ca *callAuditor) observeCall(t *thread) bool {
+	if !ca.mode.observesCall(t) || t.again != nil {
+		ca.inARow = 0
 		return false
 	}
-	if !sc.sealed || !t.answerSealed() {
-		sc.noteCall(t)
+	if !ca.mode.sealed || !t.answerSealed() {
+		ca.noteCall(t)
 	}
-	sc.inARow++
-	return sc.inARow <= maxObserved || t.of.monitor.thread == t
+	ca.inARow++
+	return ca.inARow <= maxObserved || t.of.monitor.thread == t
 }
 
 // noteCall handles a system call that is observed but not emulated. It raises a warning if the result may differ
 // between runs, and tracks file times and kernel timers.
-func (sc *scheduler) noteCall(t *thread) {
+func (ca *callAuditor) noteCall(t *thread) {
 	if slices.Contains(changingCalls, uint32(t.call())) {
-		sc.files.opened = true
+		ca.files.opened = true
 		return
 	}
 
@@ -76,35 +82,35 @@ func (sc *scheduler) noteCall(t *thread) {
 	case syscall.SYS_GETPID, syscall.SYS_GETPPID, syscall.SYS_GETTID:
 		switch {
 		case t.callsForRuntime():
-		case sc.fakePID && t.of == sc.root && t.call() == syscall.SYS_GETPID:
+		case ca.mode.fakePID && t.of == ca.procs.root && t.call() == syscall.SYS_GETPID:
 			t.answer(unusedPID)
 		default:
-			sc.warnings.add(warnNumbers)
+			ca.warnings.add(warnNumbers)
 		}
 	case syscall.SYS_GETRUSAGE, syscall.SYS_TIMES, syscall.SYS_SYSINFO:
-		sc.warnings.add("it asked for its CPU time or memory usage")
+		ca.warnings.add("it asked for its CPU time or memory usage")
 	case syscall.SYS_SETITIMER, syscall.SYS_ALARM, syscall.SYS_TIMER_SETTIME, syscall.SYS_TIMERFD_SETTIME:
-		sc.setsKernelTimer(t)
+		ca.external.setsKernelTimer(t)
 	case syscall.SYS_ADJTIMEX, sysClockAdjtime:
-		sc.warnings.add("it read the system's clock with adjtimex")
+		ca.warnings.add("it read the system's clock with adjtimex")
 	case syscall.SYS_OPEN:
-		sc.opens(t.of.text(t.argument(0)), t.argument(1))
+		ca.opens(t.of.text(t.argument(0)), t.argument(1))
 	case syscall.SYS_OPENAT:
-		sc.opens(t.of.text(t.argument(1)), t.argument(2))
+		ca.opens(t.of.text(t.argument(1)), t.argument(2))
 	case syscall.SYS_UTIME, syscall.SYS_UTIMES, syscall.SYS_FUTIMESAT, syscall.SYS_UTIMENSAT:
-		sc.files.opened = true
-		sc.setsFileTimes(t)
+		ca.files.opened = true
+		ca.files.setsFileTimes(t)
 	default:
-		t.toEnd, t.after = true, func() { sc.described(t); sc.stepped = true }
+		t.toEnd, t.after = true, func() { ca.files.described(t); ca.progress.stepped = true }
 	}
 }
 
-func (sc *scheduler) opens(name string, flags uint64) {
+func (ca *callAuditor) opens(name string, flags uint64) {
 	if changesByItself(name) {
-		sc.warnings.add("it opened " + name + ", whose contents change by themselves")
+		ca.warnings.add("it opened " + name + ", whose contents change by themselves")
 	}
 	if flags&(syscall.O_WRONLY|syscall.O_RDWR|syscall.O_CREAT) != 0 {
-		sc.files.opened, sc.files.writer = true, true
+		ca.files.opened, ca.files.writer = true, true
 	}
 }
 
@@ -128,12 +134,4 @@ func changesByItself(name string) bool {
 		return slices.Contains([]string{"stat", "statm", "status", "io", "meminfo", "vmstat", "diskstats", "loadavg", "uptime", "uuid"}, last)
 	}
 	return false
-}
-
-// text reads the beginning of a C string in the process' memory.
-func (p *process) text(at uint64) string {
-	data := make([]byte, 64)
-	_ = readMemory(p.id, at, data) // a partial read at the end of a mapping is fine
-	text, _, _ := bytes.Cut(data, []byte{0})
-	return string(text)
 }

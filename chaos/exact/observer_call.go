@@ -14,8 +14,11 @@ import (
 // data is for a call that the scheduler does not intercept.
 const observerOnly = 1
 
-// observation is the state of Options.Observer.
+// observation shows Options.Observer the system calls that it has selected.
 type observation struct {
+	progress *progress
+	files    *fileClock
+
 	observer Observer
 	calls    []CallFilter
 	waiting  map[*thread]bool // threads that are stopped before a call that the observer has yet to see
@@ -28,7 +31,7 @@ type Call struct {
 	// Process and Thread are the caller's IDs in /proc.
 	Process, Thread int
 
-	sc *scheduler
+	by *observation
 	t  *thread
 }
 
@@ -44,7 +47,7 @@ func (c *Call) Answer(result int64) { c.t.answer(result) }
 
 // ChangedFiles tells the scheduler that the observer itself has changed files, so that the program sees the same file
 // times in every run.
-func (c *Call) ChangedFiles() { c.sc.files.opened = true }
+func (c *Call) ChangedFiles() { c.by.files.opened = true }
 
 // Kill kills the caller's process. The call is not executed.
 func (c *Call) Kill() {
@@ -56,7 +59,7 @@ func (c *Call) Kill() {
 func (c *Call) After(f func(result int64)) {
 	t, next := c.t, c.t.after
 	if !t.toEnd {
-		next = func() { c.sc.stepped = true }
+		next = func() { c.by.progress.stepped = true }
 	}
 	t.toEnd, t.after = true, func() {
 		f(int64(t.regs.Rax))
@@ -129,8 +132,7 @@ func (o *observation) claims(t *thread) bool {
 
 // showCall passes the system call of a thread that is about to resume to the Observer, if the Observer's filters
 // selected it. A call that the scheduler has already answered is not passed on.
-func (sc *scheduler) showCall(t *thread) {
-	o := &sc.observation
+func (o *observation) showCall(t *thread) {
 	if !o.waiting[t] {
 		return
 	}
@@ -138,7 +140,7 @@ func (sc *scheduler) showCall(t *thread) {
 	if int64(t.call()) < 0 {
 		return
 	}
-	c := &Call{Number: t.call(), Process: t.of.id, Thread: t.id, sc: sc, t: t}
+	c := &Call{Number: t.call(), Process: t.of.id, Thread: t.id, by: o, t: t}
 	for i := range c.Args {
 		c.Args[i] = t.argument(i)
 	}

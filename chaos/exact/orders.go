@@ -2,11 +2,7 @@
 
 package exact
 
-import (
-	"math/rand/v2"
-	"slices"
-	"time"
-)
+import "math/rand/v2"
 
 // orders lets the seed choose among the schedules that a busy machine could produce. Without it, seeds change little,
 // because Go's run queues keep their order.
@@ -108,70 +104,6 @@ func (o *orders) sooner(now, at uint64) uint64 {
 		return at
 	}
 	return min(at, now+soonest<<o.rand.IntN(o.near))
-}
-
-// shake is called before a thread's system call. At random, it delays the thread or preempts its goroutine; if the
-// thread is in Go's scheduler, it may preempt the next goroutine that it enters. It reports whether the call has been
-// postponed until the thread is scheduled again.
-func (sc *scheduler) shake(t *thread) bool {
-	o := &sc.orders
-	if o.over() || o.rare == 0 || o.rand.IntN(o.rare) != 0 || t == t.of.monitor.thread {
-		return false
-	}
-	if o.processors > 1 && o.rand.IntN(4) != 0 {
-		t.first = func() { sc.decide(t) }
-		sc.hold(t, longestHold)
-		return true
-	}
-	if o.rand.IntN(2) == 0 && t.of.enters() != nil && t.schedules() {
-		o.next = true
-		t.of.guard()
-		return false
-	}
-	t.first = func() { sc.decide(t) }
-	sc.disturb(t)
-	return true
-}
-
-// An injected delay of a thread lasts shortestHold << n, for a random n below longestHold: from 16 µs to 33 ms. It is
-// shorter if the seed's delay budget does not cover it (delays.go).
-const shortestHold, longestHold = 16 * time.Microsecond, 12 // longestHold is an exponent of 2
-
-// hold delays a thread for a random virtual time below shortestHold << doublings, as the kernel of a busy machine
-// might. If the budget does not allow that, or the thread has a rank, it is delayed only while other threads can run.
-func (sc *scheduler) hold(t *thread, doublings int) {
-	sc.orders.choose(t, nil)
-	if sc.orders.quit && sc.orders.over() { // dump at once
-		sc.ready, sc.holder = slices.Insert(sc.ready, 0, t), nil
-		return
-	}
-	sc.bookDelays()
-	span := shortestHold << longestHold
-	if t.rank == 0 {
-		span = shortestHold << sc.orders.rand.IntN(doublings)
-	}
-	t.held, t.briefly = true, t.rank != 0 || !sc.orders.delays.affords(span)
-	if t.briefly {
-		span = min(span, sc.orders.delays.brief())
-	}
-	sc.wait(sc.clock.now() + uint64(span))
-}
-
-// disturb makes Go's sysmon preempt the goroutine of the running thread t at its next function call, so that other
-// goroutines run first.
-func (sc *scheduler) disturb(t *thread) {
-	sc.orders.choose(t, nil)
-	sc.ready = slices.Insert(sc.ready, 0, t)
-	sc.holder = nil
-	sc.bookDelays()
-	o := &sc.orders
-	turns := 2 + o.rand.IntN(2) // one turn sees the goroutine, the next that it is still running
-	span := time.Duration(turns) * slice
-	seen := o.rand.IntN(o.busy) == 0 && t.of.monitor.thread != nil && o.delays.affords(span)
-	if seen {
-		o.delays.take(span)
-	}
-	sc.watch(t.of, turns, slice, !seen)
 }
 
 // pick chooses the thread that runs next, and returns its index in ready. That is 0 by default, and random while the

@@ -14,21 +14,49 @@ import (
 // a chunk of it gets its breakpoints at its first fault. The program does not notice the fault, and it takes no virtual
 // time. The standard library is never protected: some of it runs with signals blocked.
 
+// patcher writes line breakpoints and loop counters into the program's own code.
+type patcher struct {
+	mode   *mode
+	orders *orders
+}
+
 const chunkSize = 4 * pageSize
+
+// prepareBreakpoints arranges for a Go program's line breakpoints to be set when main.main begins. It is called before
+// the program starts. If the program has no usable function table, the seed preempts at system calls instead.
+func (pa *patcher) prepareBreakpoints(m *image, p *process) {
+	o := pa.orders
+	p.breakpoints = breakpoints{}
+	if !p.isGo || o.breakpointPolicy.sparse == 0 && !pa.mode.countsLaps() {
+		return
+	}
+	if table := p.functions(); table != nil {
+		if main, found := table.named("main.main"); found {
+			p.breakpoints.at = map[uint64]*breakpoint{}
+			if pa.mode.countsLaps() {
+				p.breakpoints.counters.reserve(m, table.textAt)
+			}
+			p.hookOnce(main.entry, pa.protectCode)
+			return
+		}
+	}
+	o.breakpointPolicy.unknown = o.breakpointPolicy.sparse != 0
+	o.rare = max(o.rare, 2*o.breakpointPolicy.rare) // system calls are the only preemption points left
+}
 
 // protectCode makes the program's own code non-executable, so that each chunk gets its breakpoints when it first runs.
 // Small ranges and partial pages get theirs at once. It is called at the start of main.main.
-func (sc *scheduler) protectCode(t *thread) {
+func (pa *patcher) protectCode(t *thread) {
 	p := t.of
 	for _, own := range p.functions().ownCode() {
 		pages := addresses{(own.from + pageSize - 1) &^ (pageSize - 1), own.to &^ (pageSize - 1)}
 		if pages.from+chunkSize > pages.to || !t.protect(pages, syscall.PROT_READ) {
-			sc.setBreakpoints(t, own)
+			pa.setBreakpoints(t, own)
 			continue
 		}
 		p.breakpoints.protected = append(p.breakpoints.protected, pages)
-		sc.setBreakpoints(t, addresses{own.from, pages.from})
-		sc.setBreakpoints(t, addresses{pages.to, own.to})
+		pa.setBreakpoints(t, addresses{own.from, pages.from})
+		pa.setBreakpoints(t, addresses{pages.to, own.to})
 	}
 }
 
@@ -38,7 +66,7 @@ func (t *thread) protect(pages addresses, protection uint64) bool {
 
 // faulted checks whether thread t stopped at a fault in code that protectCode made non-executable. If so, it sets the
 // breakpoints in that chunk and makes it executable. It reports whether it has handled the stop.
-func (sc *scheduler) faulted(t *thread, status int) bool {
+func (pa *patcher) faulted(t *thread, status int) bool {
 	b := &t.of.breakpoints
 	if status != int(syscall.SIGSEGV) || len(b.protected) == 0 || syscall.PtraceGetRegs(t.id, &t.regs) != nil {
 		return false
@@ -51,12 +79,12 @@ func (sc *scheduler) faulted(t *thread, status int) bool {
 	all, first := b.protected[i], at&^(chunkSize-1)
 	chunk := addresses{max(first, all.from), min(first+chunkSize, all.to)}
 	b.protected = slices.Replace(b.protected, i, i+1, addresses{all.from, chunk.from}, addresses{chunk.to, all.to})
-	sc.setBreakpoints(t, chunk)
+	pa.setBreakpoints(t, chunk)
 	return t.protect(chunk, syscall.PROT_READ|syscall.PROT_EXEC)
 }
 
 // setBreakpoints sets the counters of flag loops, and the breakpoints that the seed chooses, in a range of code.
-func (sc *scheduler) setBreakpoints(t *thread, r addresses) {
+func (pa *patcher) setBreakpoints(t *thread, r addresses) {
 	p, code, changed := t.of, make([]byte, r.to-r.from), false
 	if p.functions() == nil || !readMemory(p.id, r.from, code) { // a forked process has no table
 		return
@@ -67,9 +95,9 @@ func (sc *scheduler) setBreakpoints(t *thread, r addresses) {
 		if !f.own() || original == nil || !bytes.Equal(original[from-f.entry:to-f.entry], code[from-r.from:to-r.from]) {
 			continue // a mocking library may have patched it
 		}
-		if sc.orders.breakpointPolicy.sparse != 0 {
+		if pa.orders.breakpointPolicy.sparse != 0 {
 			for _, l := range f.lines() {
-				if from <= l.at && l.at < to && sc.chooses(l) {
+				if from <= l.at && l.at < to && pa.chooses(l) {
 					p.breakpoints.at[l.at] = &breakpoint{line: l}
 					code[l.at-r.from], changed = int3, true
 				}
@@ -83,6 +111,16 @@ func (sc *scheduler) setBreakpoints(t *thread, r addresses) {
 	if changed {
 		t.writeCode(r.from, code)
 	}
+}
+
+// chooses reports whether the seed selects line l for a breakpoint. Each line is decided independently of the others.
+func (pa *patcher) chooses(l line) bool {
+	policy := &pa.orders.breakpointPolicy
+	odds := policy.sparse
+	if !l.syncs {
+		odds *= policy.plain
+	}
+	return mix(mix(pa.mode.seed)+l.key)%uint64(odds) == 0
 }
 
 // writeCode writes to the program's code, like poke, but is faster for many bytes.

@@ -10,7 +10,7 @@ const (
 )
 
 // place makes an mmap call use the next sequential address, if that is free.
-func (sc *scheduler) place(t *thread) {
+func place(t *thread) {
 	before := t.regs
 	size := (t.argument(1) + pageSize - 1) &^ (pageSize - 1)
 	t.regs.Rdi, t.changed = firstPlace+t.of.mapped, true

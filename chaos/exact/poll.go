@@ -2,29 +2,43 @@
 
 package exact
 
-import "syscall"
+import (
+	"errors"
+	"syscall"
+)
+
+// poller emulates the system calls that wait for file descriptors. It polls without blocking, and lets the thread wait
+// in the run queue, so that timeouts follow the virtual clock.
+type poller struct {
+	mode     *mode
+	clock    *clock
+	progress *progress
+	queue    *runQueue
+	sysmon   *sysmonDriver
+	network  *network
+}
 
 // poll handles a thread that waits for descriptors, or for a signal in sigtimedwait.
-func (sc *scheduler) poll(t *thread) {
-	sc.lookForBurst(t.of)
-	sc.clock.pass(pollTakes)
-	t.until = sc.pollEnds(t)
-	if t.until == sc.clock.now() && t.inspects() { // Go polls like this after it has stopped the world, usually for garbage collection
-		sc.clock.pass(collectTakes)
-		if !sc.sealed { // a process may map far more than its heap, and one clock serves all processes
-			sc.clock.pass(t.of.grown() * collectGrows)
+func (pl *poller) poll(t *thread) {
+	pl.network.lookForBurst(t.of)
+	pl.clock.pass(pollTakes)
+	t.until = pl.pollEnds(t)
+	if t.until == pl.clock.now() && t.inspects() { // Go polls like this after it has stopped the world, usually for garbage collection
+		pl.clock.pass(collectTakes)
+		if !pl.mode.sealed { // a process may map far more than its heap, and one clock serves all processes
+			pl.clock.pass(t.of.grown() * collectGrows)
 		}
 		return
 	}
-	if t.until > sc.clock.now() || t.until == 0 {
+	if t.until > pl.clock.now() || t.until == 0 {
 		t.saveSets()
-		sc.probe(t)
+		pl.probe(t)
 	}
 }
 
 // pollEnds returns the virtual deadline of the thread's poll, or 0 if it has none.
-func (sc *scheduler) pollEnds(t *thread) uint64 {
-	now := sc.clock.now()
+func (pl *poller) pollEnds(t *thread) uint64 {
+	now := pl.clock.now()
 	milliseconds := func(n uint64) uint64 {
 		if int32(n) < 0 {
 			return 0
@@ -35,7 +49,7 @@ func (sc *scheduler) pollEnds(t *thread) uint64 {
 		if at == 0 {
 			return 0
 		}
-		span, _ := sc.span(t, at)
+		span, _ := readTimespec(t, at)
 		return deadline(now + span)
 	}
 	switch t.call() {
@@ -59,9 +73,9 @@ func (sc *scheduler) pollEnds(t *thread) uint64 {
 }
 
 // probe makes the thread poll without blocking. If no descriptor is ready, another thread runs.
-func (sc *scheduler) probe(t *thread) {
-	if sc.pollsDirectly(t) {
-		sc.pollDirectly(t)
+func (pl *poller) probe(t *thread) {
+	if pl.pollsDirectly(t) {
+		pl.pollDirectly(t)
 		return
 	}
 	before, first := t.regs, !t.polls
@@ -85,35 +99,35 @@ func (sc *scheduler) probe(t *thread) {
 			n = -int64(syscall.EINTR)
 		}
 		if n != 0 && (t.call() != syscall.SYS_RT_SIGTIMEDWAIT || n != -int64(syscall.EAGAIN)) {
-			sc.reportRemainder(t)
+			reportRemainder(t, pl.clock.now())
 			t.until, t.polls = 0, false
 			t.answer(n)
 			return
 		}
 		t.writeSets(t.sets)
-		t.seen = sc.moves
-		sc.wait(t.until)
+		t.seen = pl.progress.moves
+		pl.queue.wait(t.until)
 		if first {
-			sc.replace(t)
+			pl.sysmon.replace(t)
 		}
 	}
 }
 
 // ask takes a thread that is waiting for file descriptors off the wait list, and makes it poll them again.
-func (sc *scheduler) ask(t *thread) {
-	sc.waiting = without(sc.waiting, t)
-	if sc.light != nil {
-		sc.holder = t
-		sc.lookNow(t)
+func (pl *poller) ask(t *thread) {
+	pl.queue.waiting = without(pl.queue.waiting, t)
+	if pl.mode.untraced {
+		pl.queue.holder = t
+		pl.lookNow(t)
 		return
 	}
-	if sc.pollsDirectly(t) {
-		t.since, sc.stepped = sc.clock.now(), false
-		sc.pollDirectly(t)
+	if pl.pollsDirectly(t) {
+		t.since, pl.progress.stepped = pl.clock.now(), false
+		pl.pollDirectly(t)
 		return
 	}
-	t.repeat(t.regs, func() { sc.probe(t) })
-	sc.holder = t
+	t.repeat(t.regs, func() { pl.probe(t) })
+	pl.queue.holder = t
 }
 
 // saveSets keeps the three descriptor sets of select, which each probe overwrites.
@@ -148,7 +162,35 @@ func (t *thread) pollTimedOut() {
 	t.answer(0)
 }
 
-// reprobes reports whether t is merely repeating a poll that found nothing, once tests have begun. Such a repetition
-// must take no virtual time and make no random choice, because whether Go's runtime has a thread that polls depends on
-// earlier tests.
-func (sc *scheduler) reprobes(t *thread) bool { return t.polls && sc.tests.begun > 0 }
+// pollsDirectly reports whether the tracer can poll on the thread's behalf, which saves two ptrace stops per poll. It
+// can for epoll calls in a sealed run.
+func (pl *poller) pollsDirectly(t *thread) bool {
+	return pl.mode.sealed && (t.call() == syscall.SYS_EPOLL_WAIT || t.call() == syscall.SYS_EPOLL_PWAIT)
+}
+
+// pollDirectly replaces scheduler.probe for a thread for which pollsDirectly is true: the tracer itself checks whether
+// the thread's descriptors are ready.
+func (pl *poller) pollDirectly(t *thread) {
+	first := !t.polls
+	pl.queue.holder = t
+	pl.network.awaitDelivery(t.of)
+	if pl.lookNow(t); pl.queue.holder != t && first {
+		pl.sysmon.replace(t)
+	}
+}
+
+// lookNow handles a thread's epoll wait by polling without blocking. It answers the call if a descriptor is ready, the
+// poll fails or the timeout has expired, and otherwise deschedules the thread.
+func (pl *poller) lookNow(t *thread) {
+	n, err := pollNow(t.of.id, int(t.argument(0)), t.argument(1), int(t.argument(2)))
+	if e := syscall.Errno(0); errors.As(err, &e) && e != syscall.EINTR {
+		n = -int64(e)
+	}
+	if n != 0 || t.until != 0 && t.until <= pl.clock.now() {
+		t.until, t.polls = 0, false
+		t.answer(n)
+		return
+	}
+	t.polls, t.seen = true, pl.progress.moves
+	pl.queue.wait(t.until)
+}

@@ -76,41 +76,41 @@ func (p *portNumbers) find(seen uint16) uint16 {
 // names handles bind, connect or sendto, whose socket address is at the address at. It replaces a virtual port by the
 // real one for the duration of the call, and detects communication with programs outside the run. A sealed run has no
 // virtual ports (see assignPort).
-func (sc *scheduler) names(t *thread, at, size uint64) {
-	port, here, ok := sc.portAt(t, at)
-	if ok && sc.sealed {
+func (nw *network) names(t *thread, at, size uint64) {
+	port, here, ok := portAt(t, at)
+	if ok && nw.mode.sealed {
 		if t.call() != syscall.SYS_SENDTO {
-			sc.assignPort(t)
+			nw.assignPort(t)
 		}
 		return
 	}
-	sc.listens = sc.listens || t.call() == syscall.SYS_BIND
+	nw.listens = nw.listens || t.call() == syscall.SYS_BIND
 	if !ok {
-		sc.namesPath(t, at, size)
+		nw.namesPath(t, at, size)
 		return
 	}
 	call := t.call()
 	if port != 0 {
-		if (here || call == syscall.SYS_BIND) && sc.neighbourAt(t, port) {
-			sc.meetNeighbour()
+		if (here || call == syscall.SYS_BIND) && nw.neighbourAt(t, port) {
+			nw.external.meetNeighbour()
 		}
-		sc.setPort(t, at, sc.ports.find(port))
+		setPort(t, at, nw.ports.find(port))
 	}
-	abroad, outside := call != syscall.SYS_BIND && !here, sc.idle.outside
-	if sc.network.private {
-		sc.network.reachedOut, abroad = sc.network.reachedOut || !here, false
+	abroad, outside := call != syscall.SYS_BIND && !here, nw.external.outside
+	if nw.private {
+		nw.reachedOut, abroad = nw.reachedOut || !here, false
 	}
-	sc.idle.outside = outside || abroad
+	nw.external.outside = outside || abroad
 	t.toEnd, t.after = true, func() {
-		sc.setPort(t, at, port)
+		setPort(t, at, port)
 		switch {
 		case abroad && unreachable(-int64(t.regs.Rax)):
-			sc.idle.outside = outside
+			nw.external.outside = outside
 		case abroad:
-			sc.warnings.add("it talked to another host")
+			nw.warnings.add("it talked to another host")
 		}
 		if call == syscall.SYS_CONNECT || call == syscall.SYS_BIND && port == 0 {
-			sc.learn(t)
+			nw.learn(t)
 		}
 	}
 }
@@ -121,7 +121,7 @@ func unreachable(e int64) bool {
 }
 
 // learn assigns a virtual number to the port that the kernel chose for a socket in bind or connect.
-func (sc *scheduler) learn(t *thread) {
+func (nw *network) learn(t *thread) {
 	result, owner, binds := t.regs, socket{t.of.id, int(t.argument(0))}, t.call() == syscall.SYS_BIND
 	if int64(result.Rax) < 0 && syscall.Errno(-result.Rax) != syscall.EINPROGRESS {
 		return
@@ -136,12 +136,12 @@ func (sc *scheduler) learn(t *thread) {
 	t.repeat(ask, func() {
 		t.toEnd = true
 		t.after = func() {
-			if port, _, ok := sc.portAt(t, scratchArea); ok && (binds || sc.ports.owner[port] != owner) {
-				delete(sc.ports.owner, port)
+			if port, _, ok := portAt(t, scratchArea); ok && (binds || nw.ports.owner[port] != owner) {
+				delete(nw.ports.owner, port)
 				if binds {
-					sc.ports.owner[port] = owner
+					nw.ports.owner[port] = owner
 				}
-				sc.ports.choose(port)
+				nw.ports.choose(port)
 			}
 			t.regs = result
 			t.answer(int64(result.Rax))
@@ -151,8 +151,8 @@ func (sc *scheduler) learn(t *thread) {
 
 // rewritePort handles a call that writes a socket address to at, such as accept or getsockname. After the call it
 // replaces the real port by the virtual one.
-func (sc *scheduler) rewritePort(t *thread, at uint64) {
-	if at == 0 || sc.sealed {
+func (nw *network) rewritePort(t *thread, at uint64) {
+	if at == 0 || nw.mode.sealed {
 		return
 	}
 	t.toEnd = true
@@ -160,26 +160,26 @@ func (sc *scheduler) rewritePort(t *thread, at uint64) {
 		if int64(t.regs.Rax) < 0 {
 			return
 		}
-		if port, _, ok := sc.portAt(t, at); ok {
+		if port, _, ok := portAt(t, at); ok {
 			if t.call() == syscall.SYS_ACCEPT || t.call() == syscall.SYS_ACCEPT4 {
-				sc.accepted(t, port)
+				nw.accepted(t, port)
 			}
-			sc.setPort(t, at, sc.ports.show(port))
+			setPort(t, at, nw.ports.show(port))
 		}
 	}
 }
 
 // accepted records a connection that the thread has accepted from the given real port. If the port is not one of the
 // program's and the network is not private, it notes that the peer is outside the run.
-func (sc *scheduler) accepted(t *thread, port uint16) {
+func (nw *network) accepted(t *thread, port uint16) {
 	t.of.connected(t.regs.Rax)
-	if _, ours := sc.ports.seen[port]; !ours && !sc.ports.demanded[port] && !sc.network.private {
-		sc.meetNeighbour()
+	if _, ours := nw.ports.seen[port]; !ours && !nw.ports.demanded[port] && !nw.private {
+		nw.external.meetNeighbour()
 	}
 }
 
 // portAt reads the port from a socket address, and reports whether the address is local. ok is false if it has no port.
-func (sc *scheduler) portAt(t *thread, at uint64) (port uint16, here, ok bool) {
+func portAt(t *thread, at uint64) (port uint16, here, ok bool) {
 	var address [28]byte // struct sockaddr_in6
 	if !readMemory(t.of.id, at, address[:2]) {
 		return 0, false, false
@@ -196,7 +196,7 @@ func (sc *scheduler) portAt(t *thread, at uint64) (port uint16, here, ok bool) {
 	return binary.BigEndian.Uint16(address[2:]), loopback(address[:]), ok
 }
 
-func (sc *scheduler) setPort(t *thread, at uint64, port uint16) {
+func setPort(t *thread, at uint64, port uint16) {
 	_ = writeMemory(t.of.id, at+2, binary.BigEndian.AppendUint16(nil, port)) // a read-only address holds a port that the program chose itself
 }
 

@@ -137,16 +137,16 @@ func (w *tcpWatch) inFlight() bool {
 
 // awaitDelivery waits until the packets that the previously running process sent have been delivered. It runs before a
 // thread of p resumes or polls, because a busy kernel may defer delivery to a kernel thread (ksoftirqd).
-func (sc *scheduler) awaitDelivery(p *process) {
+func (nw *network) awaitDelivery(p *process) {
 	const timeout, pause = 2 * time.Second, 50 * time.Microsecond
-	w := sc.tcp
-	if w == nil || w.last == p || w.last == nil || slices.Contains(sc.warnings.texts, warnTCP) {
+	w := nw.tcp
+	if w == nil || w.last == p || w.last == nil || slices.Contains(nw.warnings.texts, warnTCP) {
 		return
 	}
 	w.last = nil
 	for from := time.Now(); w.inFlight(); time.Sleep(pause) {
 		if time.Since(from) > timeout {
-			sc.warnings.add(warnTCP)
+			nw.warnings.add(warnTCP)
 			return
 		}
 	}
@@ -155,8 +155,8 @@ func (sc *scheduler) awaitDelivery(p *process) {
 // checkTCP runs at the end of a sealed run. It raises a warning if the kernel's counters show that TCP waited for a
 // real-time timer or for memory, or if they cannot be read. It closes the counter files, which releases the network
 // namespace.
-func (sc *scheduler) checkTCP() {
-	w := sc.tcp
+func (nw *network) checkTCP() {
+	w := nw.tcp
 	if w == nil {
 		return
 	}
@@ -164,33 +164,33 @@ func (sc *scheduler) checkTCP() {
 	for _, f := range []*os.File{w.basic, w.extended} {
 		w.counters(f, len(w.text), func(name string, value uint64) {
 			if found = found || name == "TCPTimeouts"; value > 0 && slices.Contains(tcpAlarms, name) {
-				sc.warnings.add(fmt.Sprintf("%s (%s is %d)", warnTCP, name, value))
+				nw.warnings.add(fmt.Sprintf("%s (%s is %d)", warnTCP, name, value))
 			}
 		})
 		_ = f.Close() // it was only read
 	}
 	if !found {
-		sc.warnings.add("the counters of TCP could not be read")
+		nw.warnings.add("the counters of TCP could not be read")
 	}
 }
 
 // assignPort handles bind and connect in a sealed run. The network is the run's own, so the scheduler chooses the
 // ephemeral ports itself, in sequence. Before a connect it binds the socket, which fails harmlessly if the socket is
 // already bound.
-func (sc *scheduler) assignPort(t *thread) {
+func (nw *network) assignPort(t *thread) {
 	const first, count, mostTries = 32768, 28232, 1000 // Linux's ephemeral ports
 	before, size := t.regs, min(t.argument(2), syscall.SizeofSockaddrInet6)
 	address := make([]byte, size)
-	port, here, ok := sc.portAt(t, t.argument(1))
+	port, here, ok := portAt(t, t.argument(1))
 	binds := t.call() == syscall.SYS_BIND
 	if !ok || !here || binds && port != 0 || !readMemory(t.of.id, t.argument(1), address) {
-		sc.network.reachedOut = sc.network.reachedOut || ok && !here
+		nw.reachedOut = nw.reachedOut || ok && !here
 		return
 	}
 	var try func(tries int)
 	try = func(tries int) {
-		sc.tcp.port = (sc.tcp.port + 1) % count
-		binary.BigEndian.PutUint16(address[2:], first+sc.tcp.port)
+		nw.tcp.port = (nw.tcp.port + 1) % count
+		binary.BigEndian.PutUint16(address[2:], first+nw.tcp.port)
 		_ = writeMemory(t.of.id, scratchArea, address) // otherwise the call fails
 		t.regs.Orig_rax, t.regs.Rsi, t.changed, t.toEnd = syscall.SYS_BIND, scratchArea, true, true
 		t.after = func() {

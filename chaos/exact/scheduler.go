@@ -4,127 +4,80 @@ package exact
 
 import (
 	"slices"
-	"sync/atomic"
 	"syscall"
-	"time"
 )
 
-// scheduler runs one thread of the program at a time, called the holder. When the holder blocks, by default the thread
-// that has been runnable longest runs next. So the order depends only on the seed and the threads' own actions.
+// scheduler is the main loop of a run. It resumes one thread of the program at a time, waits for its next stop, and
+// passes the stop to the part that handles it (parts.go). By default the thread that has been runnable longest runs
+// next, so the order depends only on the seed and the threads' own actions.
 type scheduler struct {
-	clock         *clock
-	seed          uint64
-	root          *process
-	processes     []*process
-	holder        *thread
-	ready         []*thread // runnable threads, in the order in which they became so
-	waiting       []*thread // threads in emulated waits, in the order in which they began
-	blockedInCall []*thread // blocked in the kernel until another thread or an external event wakes them
-	setxidPending []*thread // have yet to receive sigSetxid
-	moves         uint64    // number of times that a thread was resumed
-	idle          idle
-	ports         portNumbers
-	// places is set if address randomisation could not be disabled, so that the scheduler chooses the addresses of
-	// mappings (places.go).
-	places   bool
-	starts   uint64 // number of programs started
-	over     bool
-	threads  int // number of threads created
-	journal  journal
-	calls    int64
-	warnings warnings
-	// stepped is set if the running thread's last stop was invisible to the program, such as a stop by the watchdog,
-	// and so must not affect the schedule or the clock.
-	stepped bool
-	running atomic.Pointer[thread] // for the watchdog: scheduler.holder, or nil while the next one is chosen
-	// turns is incremented whenever a thread is resumed, so that the watchdog can tell whether there was a stop since
-	// it last looked.
-	turns     atomic.Uint64
-	spins     spinner
-	orders    orders
-	delivered [65]atomic.Uint32 // signals delivered to the root process, by number
-
-	light      *light // nil: the program is traced
-	wantsLight bool
-
-	sealed bool
-	tcp    *tcpWatch // nil unless the run is sealed
-
-	fakePID  bool
-	observes bool            // observe the calls in observedCalls
-	inARow   int             // observed calls since the last intercepted one
-	paths    map[string]bool // the names of the program's Unix sockets
-	input    string          // the file behind the program's standard input
-
-	inherited []string // the files that the program inherited at its start
-	listens   bool     // the program has bound a socket
-	files     fileClock
-	network   network
-	hang      hangs
-	leaks     leakCheck
-	tests     tests
-
-	observation observation
-}
-
-func newScheduler(c *clock, o Options) *scheduler {
-	seed := o.Seed
-	c.seedRandom(seed)
-	b := &scheduler{clock: c, seed: seed, ports: newPortNumbers(seed), journal: journal{o.Journal}, wantsLight: o.Light && !o.Orders}
-	b.fakePID, b.observation.observer = o.FakePID, o.Observer
-	b.observes, b.paths = !b.wantsLight, map[string]bool{}
-	b.tests.wanted, b.leaks.wanted, b.hang.detects, b.network.wanted = o.Tests, o.Leaks, o.Deadlocks, o.PrivateNetwork
-	if o.Limit > 0 {
-		b.hang.limit = time.Now().Add(o.Limit)
-	}
-	b.spins.calm, b.sealed = o.Calm || o.Sealed, o.Sealed
-	c.pace = usualPace
-	if b.wantsLight {
-		c.pace = lightPace
-	}
-	c.called()
-	if o.Orders {
-		b.orders = newOrders(o)
-	}
-	return b
+	mode        *mode
+	clock       *clock
+	procs       *processTable
+	progress    *progress
+	journal     *journal
+	warnings    *warnings
+	orders      *orders
+	idle        *idle
+	queue       *runQueue
+	sysmon      *sysmonDriver
+	external    *externalWaits
+	network     *network
+	poller      *poller
+	futexes     *futexes
+	signals     *signals
+	lifecycle   *lifecycle
+	emulator    *emulator
+	files       *fileClock
+	observed    *callAuditor
+	observation *observation
+	patcher     *patcher
+	stepper     *stepper
+	spins       *spinner
+	tests       *tests
+	explorer    *explorer
+	hang        *hangs
+	leaks       *leakCheck
+	light       *light
+	loader      *loader
 }
 
 // pass is the scheduler's main loop. It runs the threads until the program exits.
 func (sc *scheduler) pass() {
-	for sc.enforceLimit(); !sc.over; sc.enforceLimit() {
-		sc.setxidPending = slices.DeleteFunc(sc.setxidPending, sc.rouse)
-		if sc.holder == nil {
+	for sc.hang.enforceLimit(); !sc.procs.over; sc.hang.enforceLimit() {
+		sc.signals.setxidPending = slices.DeleteFunc(sc.signals.setxidPending, sc.signals.rouse)
+		if sc.queue.holder == nil {
 			sc.next()
 			continue
 		}
-		t := sc.holder
+		t := sc.queue.holder
 		status, ended, blocked := sc.run(t)
 		switch {
 		case ended:
-			sc.ended(t)
+			sc.lifecycle.ended(t)
 		case blocked:
 			sc.leave(t)
 		default:
 			sc.stopped(t, status)
 		}
-		if sc.mayReturn() && !sc.over {
-			sc.settle()
+		if sc.lifecycle.mayReturn() && !sc.procs.over {
+			sc.lifecycle.settle()
 		}
-		if sc.over {
+		if sc.procs.over {
 			break
 		}
-		if status == int(syscall.SIGSTOP) && sc.stepped && t == sc.holder {
+		if status == int(syscall.SIGSTOP) && sc.progress.stepped && t == sc.queue.holder {
 			continue // the watchdog acts in real time, so its stop must end neither a wait nor a slice
 		}
-		sc.overdue()
-		if t == sc.holder && sc.clock.now() >= t.since+uint64(slice) && t.idles() {
-			sc.timeOver(t)
+		sc.queue.overdue()
+		if t == sc.queue.holder && sc.clock.now() >= t.since+uint64(slice) && t.idles() {
+			sc.sysmon.timeOver(t)
 		}
-		if t == sc.holder && t.idles() && sc.mayBeStuck() { // Go's scheduler may run a fast ticker for ever
-			sc.yield()
+		if t == sc.queue.holder && t.idles() && sc.hang.mayBeStuck() { // Go's scheduler may run a fast ticker for ever
+			sc.queue.yield()
 		}
 	}
-	for _, p := range sc.processes {
+	for _, p := range sc.procs.processes {
 		_ = syscall.Kill(p.id, syscall.SIGKILL)
 		p.reap()
 	}
@@ -133,64 +86,25 @@ func (sc *scheduler) pass() {
 // next schedules a runnable thread: the first in the queue, unless the seed picks another. If there is none, it calls
 // expire.
 func (sc *scheduler) next() {
-	sc.checkStuck()
-	sc.wakeMonitor()
-	sc.ready = slices.DeleteFunc(sc.ready, func(t *thread) bool {
+	sc.hang.checkStuck()
+	sc.hang.wakeMonitor()
+	sc.queue.ready = slices.DeleteFunc(sc.queue.ready, func(t *thread) bool {
 		if t.of.paused {
 			t.of.parked = append(t.of.parked, t)
 		}
 		return t.of.paused
 	})
-	if len(sc.ready) == 0 {
+	if len(sc.queue.ready) == 0 {
 		sc.expire()
 		return
 	}
-	i := sc.orders.pick(sc.ready)
-	t := sc.ready[i]
-	sc.ready = slices.Delete(sc.ready, i, i+1)
-	sc.holder, t.since, sc.stepped = t, sc.clock.now(), false
+	i := sc.orders.pick(sc.queue.ready)
+	t := sc.queue.ready[i]
+	sc.queue.ready = slices.Delete(sc.queue.ready, i, i+1)
+	sc.queue.holder, t.since, sc.progress.stepped = t, sc.clock.now(), false
 	if first := t.first; first != nil {
 		t.first = nil
 		first()
-	}
-}
-
-// yield moves the running thread to the end of the run queue.
-func (sc *scheduler) yield() {
-	sc.ready = append(sc.ready, sc.holder)
-	sc.holder = nil
-}
-
-// wait deschedules the running thread until another thread wakes it, or the virtual clock reaches until.
-func (sc *scheduler) wait(until uint64) {
-	t := sc.holder
-	t.until = until
-	sc.waiting = append(sc.waiting, t)
-	sc.holder = nil
-}
-
-// woken moves a thread whose wait is over to the ready queue.
-func (sc *scheduler) woken(t *thread) {
-	sc.waiting = without(sc.waiting, t)
-	t.until, t.futex, t.polls = 0, 0, false
-	sc.ready = append(sc.ready, t)
-	if m := &t.of.monitor; m.thread == t {
-		m.dozes = false // otherwise it could be queued twice
-	}
-}
-
-func without(from []*thread, t *thread) []*thread {
-	return slices.DeleteFunc(from, func(x *thread) bool { return x == t })
-}
-
-// overdue wakes the threads whose deadlines passed while others were running.
-func (sc *scheduler) overdue() {
-	for {
-		t := sc.first()
-		if t == nil || t.until > sc.clock.now() {
-			return
-		}
-		sc.expired(t)
 	}
 }
 
@@ -200,10 +114,10 @@ func (sc *scheduler) overdue() {
 func (sc *scheduler) setAlarm(t *thread) {
 	const short = 20_000 // nanoseconds until the alarm if other threads are runnable
 	at := t.since + uint64(slice)
-	if len(sc.ready) > 0 {
+	if len(sc.queue.ready) > 0 {
 		at = sc.clock.now() + short
 	}
-	if first := sc.first(); first != nil {
+	if first := sc.queue.first(); first != nil {
 		at = min(at, first.until)
 	}
 	if t != t.of.monitor.thread { // it is never preempted, and how many calls it makes depends on earlier tests
@@ -212,58 +126,67 @@ func (sc *scheduler) setAlarm(t *thread) {
 	sc.clock.alarm(at)
 }
 
-// first returns the waiting thread with the earliest deadline, or nil.
-func (sc *scheduler) first() *thread {
-	var first *thread
-	for _, t := range sc.waiting {
-		if t.until != 0 && (first == nil || t.until < first.until) {
-			first = t
-		}
-	}
-	return first
-}
-
-// expired wakes a thread whose deadline has passed.
-func (sc *scheduler) expired(t *thread) {
-	switch {
-	case t.held || t.resting: // it has no call to answer
-		sc.bookDelays()
-		t.held, t.resting, t.rank = false, false, 0
-	case t.futex != 0:
-		t.fail(syscall.ETIMEDOUT)
-	case t.polls:
-		t.pollTimedOut()
-	default:
-		t.answer(0)
-	}
-	sc.woken(t)
-}
-
 // expire is called when no thread is runnable. If nothing else wakes one, it advances the clock to the next deadline.
 func (sc *scheduler) expire() {
-	if sc.mayReturn() && sc.settle() {
+	if sc.lifecycle.mayReturn() && sc.lifecycle.settle() {
 		return
 	}
-	for _, t := range sc.waiting {
-		if t.polls && t.seen != sc.moves && !t.of.paused {
-			sc.ask(t)
+	for _, t := range sc.queue.waiting {
+		if t.polls && t.seen != sc.progress.moves && !t.of.paused {
+			sc.poller.ask(t)
 			return
 		}
 	}
-	if sc.endBriefHold() {
+	if sc.queue.endBriefHold() {
 		return
 	}
-	t := sc.first()
-	if t == nil && sc.checkDeadlock() {
+	t := sc.queue.first()
+	if t == nil && sc.hang.checkDeadlock() {
 		return
 	}
-	if t == nil || sc.followsRealTime() && !t.resting {
+	if t == nil || sc.external.followsRealTime() && !t.resting {
 		sc.rest(t)
 		return
 	}
-	if sc.recheckBlocked(t.until) {
+	if sc.lifecycle.recheckBlocked(t.until) {
 		return
 	}
 	sc.clock.reach(t.until)
-	sc.expired(t)
+	sc.queue.expired(t)
+}
+
+// run resumes t, the running thread, and waits until it stops, exits (ended), or blocks in a system call (blocked).
+// status is the ptrace status of the stop.
+func (sc *scheduler) run(t *thread) (status int, ended, blocked bool) {
+	if !t.polls {
+		sc.progress.moves++
+	}
+	sc.sysmon.hideTime(t)
+	if !sc.progress.stepped && !sc.tests.reprobes(t) { // a stop by the watchdog changes nothing
+		sc.setAlarm(t)
+		if sc.mode.observes && t != t.of.monitor.thread {
+			sc.files.markFileTime()
+		}
+	}
+	sc.progress.stepped = false
+	sc.tests.reseed(t)
+	sc.observation.showCall(t)
+	if sc.network.awaitDelivery(t.of); sc.network.tcp != nil {
+		sc.network.tcp.last = t.of
+	}
+	t.resume()
+	if t.blocks {
+		t.blocks = false
+		return observe(t)
+	}
+	for {
+		sc.progress.turns.Add(1)
+		sc.progress.running.Store(t)
+		_, status, err := stopped(oneThread, t.id, 0)
+		sc.progress.running.Store(nil)
+		if err != nil || !sc.patcher.faulted(t, status) {
+			return status, err != nil, false
+		}
+		t.resume()
+	}
 }

@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"syscall"
 )
@@ -67,8 +66,8 @@ func sealFilter() (p []byte) {
 
 // seal applies the settings of a sealed run (Options.Sealed) to its first process, from which all later processes
 // inherit them.
-func (sc *scheduler) seal(m *image) (err error) {
-	if !sc.network.private {
+func (ld *loader) seal(m *image) (err error) {
+	if !ld.network.private {
 		return fmt.Errorf("the system does not permit %s: %w", lackOfNetwork, syscall.EPERM)
 	}
 	input, err := takeDescriptor(m.in.id, 0)
@@ -76,7 +75,7 @@ func (sc *scheduler) seal(m *image) (err error) {
 		return err
 	}
 	_ = syscall.Close(input)
-	if sc.tcp, err = watchTCP(m.in.id); err != nil {
+	if ld.network.tcp, err = watchTCP(m.in.id); err != nil {
 		return err
 	}
 	if err := m.keepPagesApart(); err != nil {
@@ -138,66 +137,4 @@ func (t *thread) signalsItself() {
 // deterministic: only a child's exit ends it, and the scheduler sees every exit.
 func (t *thread) awaitsChild() bool {
 	return t.call() == syscall.SYS_WAIT4 || t.call() == syscall.SYS_WAITID
-}
-
-// noteBlocked is called for a thread that is blocked in the kernel. In a sealed run it raises a warning, because the
-// kernel may wake the thread at any moment, outside the scheduler's control. Waiting for a child process is exempt.
-func (sc *scheduler) noteBlocked(t *thread) {
-	if sc.sealed && !t.awaitsChild() {
-		sc.warnings.add(warnBlocked + " (system call " + strconv.FormatUint(t.call(), 10) + ")")
-	}
-}
-
-// lockFile handles flock. In a sealed run, a call that would block is made with LOCK_NB, and repeated until it succeeds.
-func (sc *scheduler) lockFile(t *thread) {
-	if sc.sealed && t.argument(1)&syscall.LOCK_NB == 0 {
-		sc.tryLock(t, true)
-		return
-	}
-	t.toEnd, t.blocks = true, true
-}
-
-func (sc *scheduler) tryLock(t *thread, first bool) {
-	const pause = 1e6 // nanoseconds between tries
-	before := t.regs
-	t.regs.Rsi, t.changed, t.toEnd = before.Rsi|syscall.LOCK_NB, true, true
-	t.after = func() {
-		result := int64(t.regs.Rax)
-		t.regs = before
-		if t.answer(result); result != -int64(syscall.EWOULDBLOCK) {
-			return
-		}
-		t.first = func() { t.repeat(before, func() { sc.tryLock(t, false) }) }
-		if sc.wait(sc.clock.now() + pause); first { // as in a poll, the P is handed over only once
-			sc.replace(t)
-		}
-	}
-}
-
-// recheckBlocked looks at a sealed run's blocked threads before the clock passes a whole second on its way to until, and
-// reports whether one has returned. That means that the scheduler has missed the event that ended its wait. The run then
-// goes on with a warning, where it would otherwise hang.
-func (sc *scheduler) recheckBlocked(until uint64) bool {
-	if !sc.sealed || until/1e9 == sc.clock.now()/1e9 || !sc.settle() {
-		return false
-	}
-	sc.warnings.add(warnMissed)
-	return true
-}
-
-// pollsDirectly reports whether the tracer can poll on the thread's behalf, which saves two ptrace stops per poll. It
-// can for epoll calls in a sealed run.
-func (sc *scheduler) pollsDirectly(t *thread) bool {
-	return sc.sealed && (t.call() == syscall.SYS_EPOLL_WAIT || t.call() == syscall.SYS_EPOLL_PWAIT)
-}
-
-// pollDirectly replaces scheduler.probe for a thread for which pollsDirectly is true: the tracer itself checks whether
-// the thread's descriptors are ready.
-func (sc *scheduler) pollDirectly(t *thread) {
-	first := !t.polls
-	sc.holder = t
-	sc.awaitDelivery(t.of)
-	if sc.lookNow(t); sc.holder != t && first {
-		sc.replace(t)
-	}
 }

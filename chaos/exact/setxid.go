@@ -10,11 +10,11 @@ const sigSetxid = 33
 
 // noteSetxid handles a thread that is about to send sigSetxid. Once the signal is sent, it queues the receiving thread
 // to be woken.
-func (sc *scheduler) noteSetxid(t *thread) {
+func (sg *signals) noteSetxid(t *thread) {
 	id := int(t.argument(1))
 	t.toEnd, t.after = true, func() {
 		if i := slices.IndexFunc(t.of.threads, func(x *thread) bool { return x.id == id }); i >= 0 {
-			sc.setxidPending = append(sc.setxidPending, t.of.threads[i])
+			sg.setxidPending = append(sg.setxidPending, t.of.threads[i])
 		}
 	}
 }

@@ -17,10 +17,10 @@ func (r *Run) Signal(signal os.Signal) {
 		return
 	}
 	const soon = 100 * time.Millisecond
-	id := r.scheduler.root.id
-	before := r.scheduler.delivered[s].Load()
+	id := r.scheduler.procs.root.id
+	before := r.scheduler.signals.delivered[s].Load()
 	for began := time.Now(); time.Since(began) < soon; time.Sleep(time.Millisecond) {
-		if readSignals(id, id).shared.has(s) || r.scheduler.delivered[s].Load() != before {
+		if readSignals(id, id).shared.has(s) || r.scheduler.signals.delivered[s].Load() != before {
 			return
 		}
 	}

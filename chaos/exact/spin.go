@@ -29,11 +29,20 @@ const (
 
 const warnComputed = "a goroutine computed for long while others may have waited for it"
 
-// spinner is the state of spin detection for the running thread.
+// spinner preempts goroutines that spin or compute without making a system call.
 type spinner struct {
+	mode     *mode
+	clock    *clock
+	procs    *processTable
+	progress *progress
+	journal  *journal
+	warnings *warnings
+	queue    *runQueue
+	sysmon   *sysmonDriver
+	stepper  *stepper
+
 	thread *thread
 	began  time.Duration // the thread's CPU time at the watchdog's first stop, or 0
-	calm   bool          // check less often (Options.Calm)
 	timed  bool          // a thread has timed out, so the run is no longer exact
 	loop   uint64        // fingerprint of the last spin loop found
 	turns  int           // number of preemptions of that loop
@@ -54,32 +63,31 @@ func (s *spinner) forget() {
 // reads handles a thread that was stopped for reading the clock repeatedly without making a system call. If such a
 // thread computes between reads, virtual time advances very slowly. So once it has used spinTimeout of CPU time, reads
 // advances the clock by the CPU time used, and raises a warning. It does nothing in a sealed run.
-func (sc *scheduler) reads(t *thread) {
-	if sc.sealed {
+func (s *spinner) reads(t *thread) {
+	if s.mode.sealed {
 		return
 	}
-	s, spent := &sc.spins, t.spent()
+	spent := t.spent()
 	switch {
 	case s.reader != t:
 		s.reader, s.from = t, spent
 	case spent-s.from >= spinTimeout:
-		sc.warnings.add(warnComputed)
-		sc.clock.pass(uint64(spent - s.last))
+		s.warnings.add(warnComputed)
+		s.clock.pass(uint64(spent - s.last))
 	}
 	s.began, s.last = 0, spent
 }
 
 // computes handles a thread that the watchdog has stopped outside any system call. It preempts the thread if it is in a
 // spin loop or has computed for too long, and otherwise lets it continue.
-func (sc *scheduler) computes(t *thread) {
-	s := &sc.spins
+func (s *spinner) computes(t *thread) {
 	s.looks.Add(1)
 	spent := t.spent()
 	if s.began == 0 || s.thread != t {
 		s.thread = t
 		s.began = max(spent, 1)
 	}
-	loop, circles, stopped := sc.circles(t, spent-s.began)
+	loop, circles, stopped := s.circles(t, spent-s.began)
 	switch {
 	case !stopped: // it has made a call or ended
 	case circles:
@@ -88,27 +96,27 @@ func (sc *scheduler) computes(t *thread) {
 		}
 		s.began = 0
 		s.looks.Store(0)
-		sc.turnOver(t)
-	case sc.timedOut(spent - s.began):
-		sc.warnings.add(warnComputed)
+		s.turnOver(t)
+	case s.timedOut(spent - s.began):
+		s.warnings.add(warnComputed)
 		if s.timed { // the clock follows CPU time from now on
-			sc.clock.pass(uint64(spent - s.began))
+			s.clock.pass(uint64(spent - s.began))
 		}
 		s.began, s.timed, s.turns = spent, true, 0
 		s.looks.Store(0)
-		sc.turnOver(t)
+		s.turnOver(t)
 	}
 }
 
 // timedOut reports whether a thread has computed for so long that it must be preempted.
-func (sc *scheduler) timedOut(computed time.Duration) bool {
-	computed, awaited := sc.discountLaps(computed)
+func (s *spinner) timedOut(computed time.Duration) bool {
+	computed, awaited := s.discountLaps(computed)
 	switch {
-	case sc.spins.timed:
+	case s.timed:
 		return computed >= slice
 	case awaited:
 		return false
-	case computed >= timerTimeout && !sc.spins.calm && slices.ContainsFunc(sc.processes, sc.hasNearTimer):
+	case computed >= timerTimeout && !s.mode.calm && slices.ContainsFunc(s.procs.processes, s.hasNearTimer):
 		return true
 	}
 	return computed >= spinTimeout
@@ -116,8 +124,8 @@ func (sc *scheduler) timedOut(computed time.Duration) bool {
 
 // hasNearTimer reports whether p is a Go program with a timer that is due within nearTimer. That may be a timeout that
 // is meant to kill a busy child process.
-func (sc *scheduler) hasNearTimer(p *process) bool {
-	return p.nextTimer() < sc.clock.now()+uint64(nearTimer)
+func (s *spinner) hasNearTimer(p *process) bool {
+	return p.nextTimer() < s.clock.now()+uint64(nearTimer)
 }
 
 // nextTimer returns the time of a Go program's earliest timer, or never. The program may have no symbols, so nextTimer
@@ -151,46 +159,46 @@ func (p *process) nextTimer() uint64 {
 // turnOver preempts a goroutine that makes no system call, and advances the virtual clock. The advance starts at 1 ms
 // and doubles with each preemption of the same loop, up to about a second, so that a test that spins forever reaches
 // its deadline.
-func (sc *scheduler) turnOver(t *thread) {
+func (s *spinner) turnOver(t *thread) {
 	const longest = 10 // doublings
-	sc.clock.pass(uint64(time.Millisecond) << min(sc.spins.turns, longest))
-	sc.spins.turns++
-	sc.journal.event(sc, t, "turn over", sc.spins.turns)
-	sc.interrupt(t)
+	s.clock.pass(uint64(time.Millisecond) << min(s.turns, longest))
+	s.turns++
+	s.journal.event(t, "turn over", s.turns)
+	s.sysmon.interrupt(t)
 }
 
 // circles single-steps the thread for up to loopSteps instructions to detect a spin loop. found is set if its registers
 // and stack return to their values before the first step. The thread is then left at an instruction of the loop that is
 // the same in every run, and loop identifies the loop. stopped is false if stepping was cut short by another event,
 // such as a system call or a kill. computed is the CPU time for which the thread has made no system call.
-func (sc *scheduler) circles(t *thread, computed time.Duration) (loop uint64, found, stopped bool) {
-	s, laps := &sc.spins, sc.clock.laps()
+func (s *spinner) circles(t *thread, computed time.Duration) (loop uint64, found, stopped bool) {
+	laps := s.clock.laps()
 	moved := laps != s.laps.seen && laps != firstBatch
 	if s.laps.seen = laps; moved && !s.timed { // probably a counted loop; if not, the next check finds it
 		return 0, false, true
 	}
-	code, states, found, ok := sc.record(t)
-	if !found || sc.clock.laps() != laps && !s.timed { // the loop's counter decides
+	code, states, found, ok := s.stepper.record(t)
+	if !found || s.clock.laps() != laps && !s.timed { // the loop's counter decides
 		return 0, false, ok
 	}
 	at := loopStart(code, states)
-	changes, ok := sc.checkLap(t, len(states))
+	changes, ok := s.stepper.checkLap(t, len(states))
 	if changes {
 		if !exceeds(computed, countTimeout) && states[at] != s.loop && !s.timed {
 			return 0, false, ok
 		}
-		sc.warnings.add(warnComputed)
+		s.warnings.add(warnComputed)
 	}
-	ok = ok && sc.stride(t, at)
+	ok = ok && s.stepper.stride(t, at)
 	return states[at], ok, ok
 }
 
 // record single-steps the thread until it repeats its current state, or for loopSteps. It returns the address and the
 // fingerprint of each step. ok is false if another event occurred.
-func (sc *scheduler) record(t *thread) (code, states []uint64, repeats, ok bool) {
+func (st *stepper) record(t *thread) (code, states []uint64, repeats, ok bool) {
 	states, code, stack := []uint64{fingerprint(&t.regs)}, []uint64{t.regs.Rip}, t.stackTop()
 	for len(states) <= loopSteps && t.mayStep() {
-		if !sc.step(t) {
+		if !st.step(t) {
 			return nil, nil, false, false
 		}
 		now := fingerprint(&t.regs)
@@ -203,7 +211,7 @@ func (sc *scheduler) record(t *thread) (code, states []uint64, repeats, ok bool)
 }
 
 // checkLap steps once through a loop, and reports whether that changes memory. ok is false if another event occurred.
-func (sc *scheduler) checkLap(t *thread, steps int) (changes, ok bool) {
+func (st *stepper) checkLap(t *thread, steps int) (changes, ok bool) {
 	before := map[uint64]uint64{} // by aligned address, so that no two overlap
 	for ; steps > 0 && t.mayStep(); steps-- {
 		for _, at := range t.operandWords() {
@@ -211,7 +219,7 @@ func (sc *scheduler) checkLap(t *thread, steps int) (changes, ok bool) {
 				before[at] = t.of.pointer(at)
 			}
 		}
-		if !sc.step(t) {
+		if !st.step(t) {
 			return false, false
 		}
 	}
@@ -257,40 +265,6 @@ func loopStart(code, states []uint64) int {
 		}
 	}
 	return start
-}
-
-// mayStep reports whether the thread's next instruction is neither a breakpoint nor a system call. A call may block,
-// and the watchdog does not monitor single steps.
-func (t *thread) mayStep() bool {
-	const call = 0x050f // the instruction syscall
-	code := t.of.pointer(t.regs.Rip)
-	return byte(code) != int3 && uint16(code) != call
-}
-
-// step single-steps the thread. It reports whether no other event occurred.
-func (sc *scheduler) step(t *thread) bool {
-	_ = syscall.PtraceSingleStep(t.id)
-	_, status, err := stopped(oneThread, t.id, 0)
-	if err != nil {
-		sc.ended(t)
-		return false
-	}
-	if status == int(syscall.SIGSTOP) && t.kicked.Swap(false) { // the watchdog was late, and must not decide anything
-		return sc.step(t)
-	}
-	if sc.faulted(t, status) {
-		return sc.pastBreakpoint(t)
-	}
-	if status != int(syscall.SIGTRAP) {
-		sc.stopped(t, status)
-		return false
-	}
-	_ = syscall.PtraceGetRegs(t.id, &t.regs)
-	if t.of.guarded && slices.Contains(t.of.entrance.at[:], t.regs.Rip-1) { // the instruction was a breakpoint
-		sc.stopped(t, status)
-		return false
-	}
-	return true
 }
 
 // fingerprint returns a hash of a thread's registers.

@@ -18,13 +18,13 @@ func TestTimePassesForALoopThatReadsTheClock(t *testing.T) {
 	defer c.close()
 	b := newScheduler(c, Options{})
 	reader := &thread{id: os.Getpid(), of: &process{id: os.Getpid()}}
-	b.reads(reader)
-	b.reads(reader)
+	b.spins.reads(reader)
+	b.spins.reads(reader)
 	if b.clock.now() != began || len(b.warnings.texts) != 0 {
 		t.Errorf("at first %d ns passed, doubts: %q", b.clock.now()-began, b.warnings.texts)
 	}
 	b.spins.from, b.spins.last = -spinTimeout, 0
-	if b.reads(reader); b.clock.now() == began || len(b.warnings.texts) != 1 {
+	if b.spins.reads(reader); b.clock.now() == began || len(b.warnings.texts) != 1 {
 		t.Errorf("after the timeout %d ns passed, doubts: %q", b.clock.now()-began, b.warnings.texts)
 	}
 }

@@ -41,10 +41,10 @@ func Start(cmd *exec.Cmd, o Options) (*Run, error) {
 		if err == nil {
 			r.trace()
 		}
-		if root := r.scheduler.root; root != nil {
+		if root := r.scheduler.procs.root; root != nil {
 			root.dropFunctions()
 		}
-		r.scheduler.checkTCP()
+		r.scheduler.network.checkTCP()
 		c.close()
 		close(r.ended)
 	}()
@@ -62,7 +62,7 @@ func Start(cmd *exec.Cmd, o Options) (*Run, error) {
 func (r *Run) start() error {
 	quietStops()
 	back, fixed := fixAddresses()
-	r.scheduler.places = !fixed
+	r.scheduler.mode.places = !fixed
 	defer back()
 	if r.cmd.SysProcAttr == nil {
 		r.cmd.SysProcAttr = new(syscall.SysProcAttr)
@@ -83,22 +83,23 @@ func (r *Run) start() error {
 	p := &process{id: id}
 	first := &thread{id: id, of: p}
 	p.add(first)
-	r.scheduler.root, r.scheduler.processes, r.scheduler.holder = p, []*process{p}, first
-	r.scheduler.input, r.scheduler.inherited = p.descriptor(0), p.descriptors()
-	return r.scheduler.prepare(p)
+	r.scheduler.procs.root, r.scheduler.procs.processes, r.scheduler.queue.holder = p, []*process{p}, first
+	r.scheduler.external.input, r.scheduler.external.inherited = p.descriptor(0), p.descriptors()
+	return r.scheduler.loader.prepare(p)
 }
 
 func (r *Run) trace() {
-	if r.scheduler.light != nil {
+	if r.scheduler.mode.untraced {
 		r.scheduler.passLightly()
 		return
 	}
 	quit, done := make(chan struct{}), make(chan struct{})
-	w := &watchdog{sc: r.scheduler, stdio: r.scheduler.root.stdio(), glance: glance, quick: quick}
+	w := &watchdog{progress: r.scheduler.progress, looks: &r.scheduler.spins.looks,
+		stdio: r.scheduler.procs.root.stdio(), glance: glance, quick: quick}
 	if r.calm {
 		w.glance, w.quick = longest/4, longest
 	}
-	if r.scheduler.sealed { // it only looks for blocked threads, and whether the program was killed
+	if r.scheduler.mode.sealed { // it only looks for blocked threads, and whether the program was killed
 		w.glance, w.quick = longest/4, time.Second
 	}
 	go func() { w.watch(quit); close(done) }()
@@ -135,16 +136,16 @@ func (r *Run) Delay() time.Duration { return r.scheduler.orders.delays.total }
 // seed may run differently where they are available. With Options.Orders, call it after Wait.
 func (r *Run) Lacks() []string {
 	var lacks []string
-	switch b := r.scheduler; {
-	case b.places:
+	switch m := r.scheduler.mode; {
+	case m.places:
 		lacks = append(lacks, "fixed addresses (personality)")
-	case b.wantsLight && b.light == nil:
+	case m.wantsLight && !m.untraced:
 		lacks = append(lacks, "notices of calls (seccomp of Linux 5.19, pidfd_getfd)")
 	}
 	if r.scheduler.orders.breakpointPolicy.unknown {
 		lacks = append(lacks, lackOfLines)
 	}
-	if n := &r.scheduler.network; n.wanted && !n.private {
+	if n := r.scheduler.network; n.wanted && !n.private {
 		lacks = append(lacks, lackOfNetwork)
 	}
 	return lacks

@@ -15,8 +15,17 @@ import (
 // test, the scheduler lets the other threads run until they are idle, and all sources of randomness are seeded from the
 // seed and the test's name.
 
-// tests is the state of Options.Tests.
+// tests implements Options.Tests: it seeds the run anew at the start of each top-level test.
 type tests struct {
+	mode     *mode
+	clock    *clock
+	procs    *processTable
+	progress *progress
+	journal  *journal
+	orders   *orders
+	laps     *laps
+	queue    *runQueue
+
 	wanted    bool
 	current   string         // the latest top-level test to begin
 	runs      map[string]int // how often each test has begun, for -test.count
@@ -25,6 +34,10 @@ type tests struct {
 	threads   uint64         // threads that have run since the current test began
 	cheaprand uint64         // offset of cheaprand in the runtime's struct m; 0 if unknown
 	verified  bool           // a struct m was seen to have the expected layout
+
+	startCalls  int64  // progress.calls when the current test began
+	startTime   uint64 // the virtual time when the current test began
+	stuckChecks int    // number of leak checks since the current test began
 }
 
 func hashOf(text string) uint64 {
@@ -34,7 +47,7 @@ func hashOf(text string) uint64 {
 }
 
 // prepareTests hooks the go statement in testing.T.Run, if the program has it.
-func (sc *scheduler) prepareTests(p *process) {
+func (ts *tests) prepareTests(p *process) {
 	table := p.functions()
 	if table == nil {
 		return
@@ -44,59 +57,57 @@ func (sc *scheduler) prepareTests(p *process) {
 	if !starts || !runs {
 		return
 	}
-	sc.tests.runs, sc.tests.cheaprand = map[string]int{}, table.cheaprandOffset()
+	ts.runs, ts.cheaprand = map[string]int{}, table.cheaprandOffset()
 	p.quietSampling()
 	p.hookOnce(site.at, func(t *thread) {
 		if !strings.HasPrefix(table.nameAt(p.pointer(t.regs.Rbp+8)), "testing.runTests.") {
 			return // a subtest
 		}
-		sc.orders.paused = true
-		p.hookOnce(runner.entry, sc.awaitRest)
+		ts.orders.paused = true
+		p.hookOnce(runner.entry, ts.awaitRest)
 	}).stays = true
 }
 
 // awaitRest suspends the thread that is about to run a top-level test, so that the other threads become idle first, and
 // cancels their injected delays. The test begins at a whole virtual millisecond, between one and two milliseconds
 // later.
-func (sc *scheduler) awaitRest(t *thread) {
+func (ts *tests) awaitRest(t *thread) {
 	const step = uint64(time.Millisecond)
 	name := t.of.functions().nameAt(t.of.pointer(t.regs.Rbx)) // tRunner's second argument
 	t.resting, t.first = true, func() {
-		sc.beginTest(name[strings.LastIndexByte(name, '.')+1:])
-		sc.journal.event(sc, t, "begins "+sc.tests.current, sc.tests.runs[sc.tests.current])
+		ts.beginTest(name[strings.LastIndexByte(name, '.')+1:])
+		ts.journal.event(t, "begins "+ts.current, ts.runs[ts.current])
 	}
-	for _, other := range slices.Clone(sc.waiting) {
+	for _, other := range slices.Clone(ts.queue.waiting) {
 		if other.held {
-			sc.expired(other)
+			ts.queue.expired(other)
 		}
 	}
-	sc.wait((sc.clock.now()/step + 2) * step)
+	ts.queue.wait((ts.clock.now()/step + 2) * step)
 }
 
-func (sc *scheduler) beginTest(name string) {
-	ts := &sc.tests
+func (ts *tests) beginTest(name string) {
 	ts.runs[name]++
-	ts.current, ts.seed, ts.threads = name, mix(mix(sc.seed)+hashOf(name)+uint64(ts.runs[name])), 0
+	ts.current, ts.seed, ts.threads = name, mix(mix(ts.mode.seed)+hashOf(name)+uint64(ts.runs[name])), 0
 	ts.begun++
-	sc.hang.calls, sc.hang.from, sc.hang.checks = sc.calls, sc.clock.now(), 0
-	sc.clock.seedRandom(ts.seed)
-	sc.clock.called()
-	sc.bookDelays()
-	sc.orders.restart(ts.seed)
-	sc.root.resetBreakpoints()
-	sc.spins.laps.turns, sc.spins.laps.spent = 0, 0
+	ts.startCalls, ts.startTime, ts.stuckChecks = ts.progress.calls, ts.clock.now(), 0
+	ts.clock.seedRandom(ts.seed)
+	ts.clock.called()
+	ts.queue.bookDelays()
+	ts.orders.restart(ts.seed)
+	ts.procs.root.resetBreakpoints()
+	ts.laps.turns, ts.laps.spent = 0, 0
 }
 
 // reseed seeds the runtime's random generators of a thread that runs for the first time in the current test. The seed
 // depends on the order in which threads first run in the test, not on their identity, because earlier tests influence
 // which threads the runtime wakes or creates.
-func (sc *scheduler) reseed(t *thread) {
-	ts := &sc.tests
-	if t.test != ts.begun && t.of == sc.root && t != t.of.monitor.thread {
+func (ts *tests) reseed(t *thread) {
+	if t.test != ts.begun && t.of == ts.procs.root && t != t.of.monitor.thread {
 		ts.threads++
 		t.test, t.seed = ts.begun, mix(ts.seed+ts.threads)
 	}
-	if t.seed != 0 && sc.seedThread(t, t.seed) { // a new thread has no m at first
+	if t.seed != 0 && ts.seedThread(t, t.seed) { // a new thread has no m at first
 		t.seed = 0
 	}
 }
@@ -104,9 +115,9 @@ func (sc *scheduler) reseed(t *thread) {
 // resync sets the runtime's generator m.cheaprand to value, for a thread at a line breakpoint. The runtime also
 // advances that generator when a stack grows, so without this, a change in stack use would shift all later choices of
 // select.
-func (sc *scheduler) resync(t *thread, value uint64) {
-	if sc.tests.verified && t.of == sc.root {
-		t.of.setWord(t.of.pointer(t.regs.R14+threadOfGoroutine)+sc.tests.cheaprand, value)
+func (ts *tests) resync(t *thread, value uint64) {
+	if ts.verified && t.of == ts.procs.root {
+		t.of.setWord(t.of.pointer(t.regs.R14+threadOfGoroutine)+ts.cheaprand, value)
 	}
 }
 
@@ -128,17 +139,17 @@ const chachaWords, chachaSize = 32 + 4, 8*chachaWords + 16
 
 // seedThread sets the random generators of a thread's m. They decide select, map order, math/rand and work stealing.
 // It reports whether the thread has an m. If the layout is not the expected one, it changes nothing.
-func (sc *scheduler) seedThread(t *thread, seed uint64) bool {
+func (ts *tests) seedThread(t *thread, seed uint64) bool {
 	const full, short = 32, 28 // the two valid lengths of the chacha8 buffer
 	g := t.goroutine()
-	if g == 0 || sc.tests.cheaprand == 0 {
+	if g == 0 || ts.cheaprand == 0 {
 		return g != 0
 	}
-	at := t.of.pointer(g+threadOfGoroutine) + sc.tests.cheaprand - chachaSize
+	at := t.of.pointer(g+threadOfGoroutine) + ts.cheaprand - chachaSize
 	if length := t.of.pointer(at+8*chachaWords) >> 32; length != full && length != short {
 		return true
 	}
-	sc.tests.verified = true
+	ts.verified = true
 	source, state := rand.NewPCG(seed, mix(seed)), make([]byte, 0, chachaSize+8)
 	for range chachaWords {
 		state = binary.LittleEndian.AppendUint64(state, source.Uint64())
@@ -148,3 +159,8 @@ func (sc *scheduler) seedThread(t *thread, seed uint64) bool {
 	}
 	return writeMemory(t.of.id, at, state)
 }
+
+// reprobes reports whether t is merely repeating a poll that found nothing, once tests have begun. Such a repetition
+// must take no virtual time and make no random choice, because whether Go's runtime has a thread that polls depends on
+// earlier tests.
+func (ts *tests) reprobes(t *thread) bool { return t.polls && ts.begun > 0 }

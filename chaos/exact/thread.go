@@ -4,10 +4,8 @@ package exact
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"os"
-	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -47,28 +45,6 @@ type thread struct {
 	// seed yet to be written to its runtime generators, or 0
 	seed uint64
 	sets []byte // the descriptor sets of its select call
-}
-
-// process is one of the program's processes.
-type process struct {
-	id          int
-	threads     []*thread
-	isGo        bool    // it runs a Go program
-	parent      *thread // suspended until this process calls exec or exits (vfork)
-	monitor     monitor
-	mapped      uint64 // bytes of address space that scheduler.place has assigned
-	start       uint64 // its program's entry point
-	entrance    *entrance
-	file        []byte     // the mapped executable; nil until functions is called
-	table       *functions // the function table in file, or nil
-	hooks       map[uint64]*hook
-	paused      bool      // the process is stopped by SIGSTOP
-	parked      []*thread // its runnable threads while it is paused
-	breakpoints breakpoints
-	traffic     traffic
-	memory      uint64 // writable pages when grown was first called
-	sought      bool   // findEntrance has been tried for this program
-	guarded     bool   // breakpoints will stop the next thread that enters a goroutine
 }
 
 // call and argument return the system call that a stopped thread is about to make, and its arguments.
@@ -160,33 +136,4 @@ func (t *thread) spent() time.Duration {
 	var ns int64
 	_, _ = fmt.Sscan(string(s), &ns)
 	return time.Duration(ns)
-}
-
-// setWord writes a word to the process's memory. That fails only if the process was killed.
-func (p *process) setWord(at, word uint64) {
-	_ = writeMemory(p.id, at, binary.LittleEndian.AppendUint64(nil, word))
-}
-
-// grown returns the growth of the process's memory since the first call, in MiB. It does not depend on which pages are
-// resident.
-func (p *process) grown() uint64 {
-	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.id))
-	var skip, pages uint64
-	_, _ = fmt.Sscan(string(s), &skip, &skip, &skip, &skip, &skip, &pages)
-	if p.memory == 0 {
-		p.memory = pages
-	}
-	return (max(pages, p.memory) - p.memory) / (1 << 20 / pageSize)
-}
-
-// descriptor returns the target of a file descriptor's link in /proc, or "" if it is closed.
-func (p *process) descriptor(fd uint64) string {
-	to, _ := os.Readlink(fmt.Sprintf("/proc/%d/fd/%d", p.id, fd))
-	return to
-}
-
-func (p *process) add(t *thread) { p.threads = append(p.threads, t) }
-
-func (p *process) remove(t *thread) {
-	p.threads = slices.DeleteFunc(p.threads, func(x *thread) bool { return x == t })
 }

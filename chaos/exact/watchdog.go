@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -23,8 +24,9 @@ const (
 // watchdog signals the running thread if it makes no system call for a while. All scheduling decisions stay with the
 // tracing thread.
 type watchdog struct {
-	sc            *scheduler
-	stdio         []string // the files behind the program's standard streams
+	progress      *progress
+	looks         *atomic.Int32 // spinner.looks
+	stdio         []string      // the files behind the program's standard streams
 	glance, quick time.Duration
 	turn          uint64
 	sleeps        int
@@ -46,7 +48,7 @@ func (w *watchdog) watch(quit <-chan struct{}) {
 }
 
 func (w *watchdog) look() {
-	turn, t := w.sc.turns.Load(), w.sc.running.Load()
+	turn, t := w.progress.turns.Load(), w.progress.running.Load()
 	if t == nil || turn != w.turn {
 		w.turn, w.sleeps, w.since = turn, 0, 0
 		return
@@ -62,7 +64,7 @@ func (w *watchdog) look() {
 		if w.since == 0 {
 			w.since = spent
 		}
-		if spent-w.since >= min(w.quick<<min(w.sc.spins.looks.Load(), 10), max(w.quick, longest)) {
+		if spent-w.since >= min(w.quick<<min(w.looks.Load(), 10), max(w.quick, longest)) {
 			w.since = spent
 			w.kick(t, turn)
 		}
@@ -72,7 +74,7 @@ func (w *watchdog) look() {
 // kick sends SIGSTOP to t. It does nothing if t was already sent one, or if scheduler.turns no longer equals turn,
 // which means that t has stopped in the meantime.
 func (w *watchdog) kick(t *thread, turn uint64) {
-	if w.sc.turns.Load() != turn || t.kicked.Swap(true) {
+	if w.progress.turns.Load() != turn || t.kicked.Swap(true) {
 		return
 	}
 	t.send(syscall.SIGSTOP)

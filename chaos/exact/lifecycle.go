@@ -1,0 +1,180 @@
+//go:build linux && amd64
+
+package exact
+
+import (
+	"slices"
+	"syscall"
+)
+
+// lifecycle keeps the process table and the run queue up to date when threads and processes start and exit. An exit can
+// end other threads' blocking calls and kill other processes, so lifecycle handles those events too.
+type lifecycle struct {
+	mode     *mode
+	clock    *clock
+	procs    *processTable
+	progress *progress
+	warnings *warnings
+	queue    *runQueue
+	futexes  *futexes
+	signals  *signals
+}
+
+// bear registers the thread or process that t has just created. The new thread is stopped before its first instruction,
+// and runs only when it is scheduled.
+func (lc *lifecycle) bear(t *thread, event int) {
+	id, err := syscall.PtraceGetEventMsg(t.id)
+	if err != nil {
+		return
+	}
+	if _, _, err := stopped(oneThread, int(id), 0); err != nil {
+		return // killed
+	}
+	_ = syscall.PtraceGetRegs(t.id, &t.regs)
+	flags, cleared := cloneFlags(t)
+	lc.procs.threads++
+	n := &thread{id: int(id), of: t.of, number: lc.procs.threads}
+	const sameProcess, clears = 0x10000, 0x200000 // CLONE_THREAD, CLONE_CHILD_CLEARTID
+	if flags&clears != 0 {
+		n.cleared = cleared
+	}
+	if event == cloned && flags&sameProcess != 0 {
+		t.of.add(n)
+		t.of.monitor.find(n)
+		lc.queue.push(n)
+		return
+	}
+	n.of = &process{id: n.id, threads: []*thread{n}, mapped: t.of.mapped, entrance: t.of.entrance}
+	n.of.breakpoints = breakpoints{at: t.of.breakpoints.at, counters: t.of.breakpoints.counters,
+		protected: slices.Clone(t.of.breakpoints.protected)}
+	lc.procs.processes = append(lc.procs.processes, n.of)
+	if lc.mode.observes && !lc.mode.sealed {
+		lc.warnings.add(warnNumbers)
+	}
+	if event != vforked {
+		lc.queue.push(n)
+		return
+	}
+	n.of.parent = t
+	t.resume() // the kernel suspends it until the child calls exec
+	lc.queue.holder = nil
+	lc.queue.pushFront(n)
+}
+
+// cloneFlags returns the flags of a thread's clone or clone3 call, and the child_tid address, which the kernel clears
+// when the new thread exits. Both are 0 for any other call.
+func cloneFlags(t *thread) (flags, cleared uint64) {
+	if t.call() == sysClone3 {
+		flags, _ = readWord(t, t.argument(0), 8)
+		cleared, _ = readWord(t, t.argument(0)+16, 8)
+		return flags, cleared
+	}
+	if t.call() == syscall.SYS_CLONE {
+		return t.argument(0), t.argument(3)
+	}
+	return 0, 0
+}
+
+// release makes the vfork parent of p runnable, once p has called exec or exited.
+func (lc *lifecycle) release(p *process) {
+	t := p.parent
+	if t == nil {
+		return
+	}
+	p.parent = nil
+	if _, _, err := stopped(oneThread, t.id, 0); err == nil {
+		lc.queue.push(t)
+	}
+}
+
+// ended handles the exit of a thread or of its whole process.
+func (lc *lifecycle) ended(t *thread) {
+	p := t.of
+	if t.exits && len(p.threads) > 1 {
+		p.remove(t)
+		lc.forget(t)
+		if t.id != p.id {
+			reap(t.id)
+		}
+		if t.cleared != 0 {
+			lc.futexes.wake(p, t.cleared, 1<<30, ^uint32(0))
+		}
+		return
+	}
+	lc.exited(p)
+}
+
+// exited handles a process that has exited or was killed. When it returns, the kernel has closed the process's files
+// and woken its parent.
+func (lc *lifecycle) exited(p *process) {
+	for _, t := range p.threads {
+		lc.forget(t)
+	}
+	lc.procs.processes = slices.DeleteFunc(lc.procs.processes, func(x *process) bool { return x == p })
+	if p == lc.procs.root {
+		p.reapThreads()
+		lc.procs.over = true // left for Run.Wait to reap
+		return
+	}
+	p.reap()
+	lc.release(p)
+	lc.progress.moves++ // descriptors may have become ready
+	lc.settle()
+	lc.signalled() // SIGCHLD, and the signals for the death of a parent
+}
+
+// signalled acts on the pending signals of all processes: it handles killed, stopped and continued processes, and wakes
+// threads that can take a signal.
+func (lc *lifecycle) signalled() {
+	for _, p := range slices.Clone(lc.procs.processes) {
+		if lc.procs.over || lc.procs.process(p.id) == nil {
+			continue
+		}
+		s := readSignals(p.id, p.id)
+		if s.shared.has(syscall.SIGKILL) {
+			lc.exited(p)
+			continue
+		}
+		if lc.signals.pause(p, s.shared.has(syscall.SIGSTOP)); !p.paused && s.own|s.shared != 0 {
+			lc.signals.deliver(p)
+		}
+	}
+}
+
+func (lc *lifecycle) forget(t *thread) {
+	if t.held {
+		lc.queue.bookDelays()
+	}
+	lc.queue.ready, lc.queue.waiting, lc.queue.blockedInCall = without(lc.queue.ready, t), without(lc.queue.waiting, t), without(lc.queue.blockedInCall, t)
+	lc.signals.setxidPending = without(lc.signals.setxidPending, t)
+	if lc.queue.holder == t {
+		lc.queue.holder = nil
+	}
+}
+
+func (p *process) reapThreads() {
+	for _, t := range p.threads {
+		if t.id != p.id {
+			reap(t.id)
+		}
+	}
+}
+
+func (p *process) reap() {
+	p.reapThreads()
+	reap(p.id)
+	p.dropFunctions()
+}
+
+// reap waits for an exiting thread or process, so that its parent in the program is notified.
+func reap(id int) {
+	const all = 0x40000000 // __WALL
+	for {
+		var s syscall.WaitStatus
+		n, err := syscall.Wait4(id, &s, all, nil)
+		if err == syscall.EINTR || err == nil && n == id && s.Stopped() {
+			continue
+		}
+		return
+	}
+}

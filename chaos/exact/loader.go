@@ -1,0 +1,107 @@
+//go:build linux && amd64
+
+package exact
+
+import (
+	"errors"
+	"syscall"
+)
+
+// loader prepares each program of a run, between its exec and its first instruction.
+type loader struct {
+	mode        *mode
+	clock       *clock
+	procs       *processTable
+	warnings    *warnings
+	orders      *orders
+	network     *network
+	lifecycle   *lifecycle
+	observation *observation
+	patcher     *patcher
+	tests       *tests
+	hang        *hangs
+	leaks       *leakCheck
+	light       *light
+
+	starts uint64 // number of programs started
+}
+
+// begin handles a process that has just called exec.
+func (ld *loader) begin(t *thread) {
+	if err := ld.prepare(t.of); err != nil {
+		ld.warnings.add("a child process has its own clock and randomness: " + err.Error())
+	}
+	_ = syscall.PtraceGetRegs(t.id, &t.regs)
+	ld.lifecycle.release(t.of)
+}
+
+// prepare removes the sources of nondeterminism from a program before it starts.
+func (ld *loader) prepare(p *process) error {
+	ld.starts++
+	p.dropFunctions()
+	p.isGo, p.monitor, p.hooks = isGo(p.id), monitor{}, nil
+	p.mapped, p.entrance, p.sought, p.guarded, p.memory = 0, nil, false, false, 0
+	m, err := newImage(p.id)
+	if err != nil {
+		return err
+	}
+	p.start = m.start
+	if !readMemory(p.id, m.random, make([]byte, 1)) {
+		return errors.Join(errors.New("the system does not permit to read another process' memory (process_vm_readv)"), m.in.done())
+	}
+	err = m.seed(ld.mode.seed + ld.starts<<32)
+	if err == nil {
+		err = m.attach(ld.clock)
+	}
+	if err == nil && ld.starts == 1 {
+		err = ld.prepareFirst(m)
+	}
+	if err == nil && p == ld.procs.root {
+		err = ld.prepareRoot(m)
+	}
+	if err == nil && ld.mode.sealed && p != ld.procs.root {
+		err = m.unblockPipes(p)
+	}
+	ld.patcher.prepareBreakpoints(m, p)
+	return errors.Join(err, m.in.done())
+}
+
+// prepareFirst sets up the network namespace and the seccomp filter in the first process. All later processes inherit
+// them.
+func (ld *loader) prepareFirst(m *image) (err error) {
+	if ld.network.private = ld.network.wanted && namespaces() != 0; ld.network.private {
+		err = m.isolate(namespaces(), ld.mode.sealed)
+	}
+	if err == nil && ld.mode.sealed {
+		err = ld.seal(m)
+	}
+	if err == nil {
+		err = ld.observation.install(m)
+	}
+	if err == nil && ld.mode.wantsLight {
+		err = m.hideFaultCounts()
+	}
+	if err == nil && ld.mode.wantsLight && !ld.mode.places {
+		ld.light.notices, ld.mode.untraced, err = m.listenLightly()
+	}
+	if err == nil && !ld.mode.untraced {
+		err = m.listen(filter(ld.mode.places, ld.mode.observes, ld.orders.rand != nil))
+	}
+	return err
+}
+
+// prepareRoot sets up the options that concern only the root process.
+func (ld *loader) prepareRoot(m *image) error {
+	h, p := ld.hang, ld.procs.root
+	h.inspector = nil
+	if (h.detects || ld.leaks.wanted || !h.limit.IsZero()) && m.reserveStacks() == nil {
+		h.inspector = newInspector(p)
+	}
+	if ld.tests.wanted {
+		ld.tests.prepareTests(p)
+	}
+	if ld.leaks.wanted {
+		return ld.leaks.prepareLeakCheck(p)
+	}
+	return nil
+}
