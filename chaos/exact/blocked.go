@@ -11,12 +11,12 @@ import (
 // A system call may block on an event that the scheduler cannot see: data in a pipe, a child's exit, a file lock.
 // Another thread then runs, and the blocked one rejoins the run queue when its call can return.
 
-// observe polls a thread that is in a system call that may block, until the thread stops, exits, or is asleep in the
+// awaitReturn polls a thread that is in a system call that may block, until the thread stops, exits, or is asleep in the
 // kernel. The results are as for run.
-func observe(t *thread) (status int, ended, blocked bool) {
+func awaitReturn(t *thread) (status int, ended, blocked bool) {
 	for nap := time.Microsecond; ; nap = min(2*nap, time.Millisecond) {
-		sleeps := t.sleeps() // read first: it may exit between the two checks
-		id, status, err := stopped(oneThread, t.id, withoutWaiting)
+		sleeps := t.isBlocked() // read first: it may exit between the two checks
+		id, status, err := waitForStop(oneThread, t.id, withoutWaiting)
 		if err != nil || id != 0 {
 			return status, err != nil, false
 		}
@@ -27,36 +27,36 @@ func observe(t *thread) (status int, ended, blocked bool) {
 	}
 }
 
-// leave deschedules a thread that is blocked in a system call.
-func (sc *scheduler) leave(t *thread) {
+// descheduleBlocked deschedules a thread that is blocked in a system call.
+func (sc *scheduler) descheduleBlocked(t *thread) {
 	sc.journal.event(t, "away", 0)
 	sc.queue.blockedInCall = append(sc.queue.blockedInCall, t)
-	sc.queue.holder = nil
-	sc.external.classify(t)
-	sc.external.noteBlocked(t)
-	sc.sysmon.handOver(t)
+	sc.queue.current = nil
+	sc.external.classifyBlocked(t)
+	sc.external.warnIfSealed(t)
+	sc.sysmon.handOffP(t)
 }
 
-// mayReturn reports whether settle has to run: some thread is blocked in a system call that may have returned
+// mayHaveReturned reports whether settle has to run: some thread is blocked in a system call that may have returned
 // unnoticed.
-func (lc *lifecycle) mayReturn() bool {
+func (lc *lifecycle) mayHaveReturned() bool {
 	return slices.ContainsFunc(lc.queue.blockedInCall, func(t *thread) bool { return !lc.mode.sealed || !t.awaitsChild() })
 }
 
-// settle moves the threads whose blocking call has returned to the run queue, and removes those that have exited. It
+// collectReturned moves the threads whose blocking call has returned to the run queue, and removes those that have exited. It
 // reports whether there were any of either kind.
-func (lc *lifecycle) settle() bool {
+func (lc *lifecycle) collectReturned() bool {
 	back := false
 	for _, t := range slices.Clone(lc.queue.blockedInCall) {
-		if lc.procs.over || !slices.Contains(lc.queue.blockedInCall, t) { // its process has exited meanwhile
+		if lc.procs.finished || !slices.Contains(lc.queue.blockedInCall, t) { // its process has exited meanwhile
 			continue
 		}
-		switch status, ended, blocked := observe(t); {
+		switch status, ended, blocked := awaitReturn(t); {
 		case ended:
-			lc.ended(t)
+			lc.threadExited(t)
 		case !blocked:
 			lc.queue.blockedInCall = without(lc.queue.blockedInCall, t)
-			returned(t, status)
+			finishBlockedCall(t, status)
 			lc.queue.push(t)
 		default:
 			continue
@@ -66,15 +66,15 @@ func (lc *lifecycle) settle() bool {
 	return back
 }
 
-// returned handles a thread whose system call has returned or was interrupted by a signal.
-func returned(t *thread, status int) {
-	after := t.after
-	t.toEnd, t.after = false, nil
+// finishBlockedCall handles a thread whose system call has returned or was interrupted by a signal.
+func finishBlockedCall(t *thread, status int) {
+	after := t.onReturn
+	t.stopAtReturn, t.onReturn = false, nil
 	switch {
-	case status == callEnds && after != nil:
+	case status == callStop && after != nil:
 		_ = syscall.PtraceGetRegs(t.id, &t.regs)
 		after()
-	case status != callEnds && !t.kicked.Swap(false):
+	case status != callStop && !t.stopRequested.Swap(false):
 		t.signal = status & 0xff
 	}
 }
@@ -83,7 +83,7 @@ func returned(t *thread, status int) {
 // reports whether one has returned. That means that the scheduler has missed the event that ended its wait. The run then
 // goes on with a warning, where it would otherwise hang.
 func (lc *lifecycle) recheckBlocked(until uint64) bool {
-	if !lc.mode.sealed || until/1e9 == lc.clock.now()/1e9 || !lc.settle() {
+	if !lc.mode.sealed || until/1e9 == lc.clock.now()/1e9 || !lc.collectReturned() {
 		return false
 	}
 	lc.warnings.add(warnMissed)

@@ -14,8 +14,8 @@ import (
 
 const lackOfLines = "interruptions between lines (the table of functions of Go 1.20 to 1.27)"
 
-// mostHits is the maximum number of times that a breakpoint is hit before it is removed.
-const mostHits = 16
+// maxHits is the maximum number of times that a breakpoint is hit before it is removed.
+const maxHits = 16
 
 // breakpoint is a breakpoint on one source line, at which the seed may delay a goroutine.
 type breakpoint struct {
@@ -31,31 +31,31 @@ type breakpoints struct {
 	at       map[uint64]*breakpoint
 	counters counters
 	used     []*breakpoint // breakpoints that were hit in the current test
-	lifted   []*breakpoint // breakpoints that were removed, and may be set again
+	removed  []*breakpoint // breakpoints that were removed, and may be set again
 	holding  int           // number of threads now delayed at a breakpoint
 	// protected lists the code that is still non-executable, and gets its breakpoints at its first fault (pages.go).
-	protected []addresses
+	protected []addressRange
 }
 
 // breakpointPolicy describes how a seed uses breakpoints.
 type breakpointPolicy struct {
-	// sparse is n if one in n lines near a synchronisation operation gets a breakpoint. 0 means that there are no
+	// syncLineOdds is n if one in n lines near a synchronisation operation gets a breakpoint. 0 means that there are no
 	// breakpoints.
-	sparse int
-	// plain is the factor by which any other line is less likely to get a breakpoint.
-	plain int
-	// rare is n if one in n hits of a breakpoint preempts the thread.
-	rare int
-	// longest limits the delay at a breakpoint, which is below shortestHold << longest.
-	longest int
+	syncLineOdds int
+	// plainLineFactor is the factor by which any other line is less likely to get a breakpoint.
+	plainLineFactor int
+	// hitOdds is n if one in n hits of a breakpoint preempts the thread.
+	hitOdds int
+	// holdDoublings limits the delay at a breakpoint, which is below shortestHold << longest.
+	holdDoublings int
 	// ranked makes delayed goroutines resume in the order of random priorities (ranks.go).
-	ranked  bool
-	unknown bool // the Go program's line table was not found
+	ranked      bool
+	noLineTable bool // the Go program's line table was not found
 }
 
 func newBreakpointPolicy(random *rand.Rand) breakpointPolicy {
-	return breakpointPolicy{sparse: 1 << random.IntN(4), plain: 2 << random.IntN(4), rare: 1 + random.IntN(4),
-		longest: 4 + random.IntN(longestHold-3)}
+	return breakpointPolicy{syncLineOdds: 1 << random.IntN(4), plainLineFactor: 2 << random.IntN(4), hitOdds: 1 + random.IntN(4),
+		holdDoublings: 4 + random.IntN(maxHoldDoublings-3)}
 }
 
 // restore sets a breakpoint again if it was removed, and resets its count of remaining hits. id is a stopped thread.
@@ -74,14 +74,14 @@ func (p *process) resetBreakpoints() {
 			s.restore(id)
 		}
 	}
-	b.used, b.lifted = nil, nil
+	b.used, b.removed = nil, nil
 	p.resetCounters()
 }
 
 // isOriginal reports whether the function that contains the address at is unmodified from its entry up to that address,
 // apart from breakpoints.
 func (p *process) isOriginal(at uint64) bool {
-	for f := range p.functions().within(addresses{at, at + 1}) {
+	for f := range p.functions().within(addressRange{at, at + 1}) {
 		code := make([]byte, at+1-f.entry)
 		return readMemory(p.id, f.entry, code) &&
 			slices.EqualFunc(code, f.code()[:len(code)], func(now, was byte) bool { return now == was || now == int3 })

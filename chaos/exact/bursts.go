@@ -27,42 +27,42 @@ type traffic struct {
 	// connections maps each connected descriptor to its socket's name in /proc, to detect when the descriptor is closed
 	// or reused.
 	connections   map[uint64]string
-	fresh         bool   // a connection was made since the last poll
+	newConnection bool   // a connection was made since the last poll
 	bytes, writes uint64 // the kernel's counts of bytes written and write calls, at the last poll
 }
 
-// connected records a new connection.
-func (p *process) connected(fd uint64) {
+// addConnection records a new connection.
+func (p *process) addConnection(fd uint64) {
 	if len(p.traffic.connections) == 0 {
 		p.traffic.connections = map[uint64]string{}
-		p.wroteMuch() // reset the counters: earlier writes do not count
+		p.wroteBurst() // reset the counters: earlier writes do not count
 	}
-	p.traffic.connections[fd], p.traffic.fresh = p.descriptor(fd), true
+	p.traffic.connections[fd], p.traffic.newConnection = p.descriptor(fd), true
 }
 
-// lookForBurst warns that the run may not be reproducible if p exceeded burstWrites or burstBytes while it had a
+// checkBurst warns that the run may not be reproducible if p exceeded burstWrites or burstBytes while it had a
 // connection. It is called when the process polls.
-func (nw *network) lookForBurst(p *process) {
-	if !nw.mode.observes || nw.mode.sealed || len(p.traffic.connections) == 0 || slices.Contains(nw.warnings.texts, warnBursts) {
+func (nw *network) checkBurst(p *process) {
+	if !nw.mode.full || nw.mode.sealed || len(p.traffic.connections) == 0 || slices.Contains(nw.warnings.texts, warnBursts) {
 		return
 	}
-	if p.wroteMuch() && (p.traffic.fresh || p.isConnected()) {
+	if p.wroteBurst() && (p.traffic.newConnection || p.isConnected()) {
 		nw.warnings.add(warnBursts)
 	}
-	p.traffic.fresh = false
+	p.traffic.newConnection = false
 }
 
-// wroteMuch reports whether the process has written more than burstBytes, or made more than burstWrites writes, since
+// wroteBurst reports whether the process has written more than burstBytes, or made more than burstWrites writes, since
 // wroteMuch was last called. If the kernel's counters are unreadable, it returns true.
-func (p *process) wroteMuch() bool {
+func (p *process) wroteBurst() bool {
 	before, now := p.traffic, &p.traffic
 	var err error
-	now.bytes, now.writes, err = p.written()
+	now.bytes, now.writes, err = p.writeCounts()
 	return err != nil || now.bytes-before.bytes > burstBytes || now.writes-before.writes > burstWrites
 }
 
-// written returns the kernel's counters of the process's writes.
-func (p *process) written() (bytes, writes uint64, err error) {
+// writeCounts returns the kernel's counters of the process's writes.
+func (p *process) writeCounts() (bytes, writes uint64, err error) {
 	counters, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", p.id))
 	var skip uint64
 	_, err = fmt.Sscanf(string(counters), "rchar: %d\nwchar: %d\nsyscr: %d\nsyscw: %d", &skip, &bytes, &skip, &writes)

@@ -12,17 +12,17 @@ import (
 // Addresses of the virtual clock in the program: a data page that all its processes share with the tracer, and a code
 // page.
 const (
-	clockPage   = 0x2_0000_0000 // free in every program: below Go's heap, above what the linker places
-	zeroSpan    = clockPage + 64
-	scratchArea = clockPage + 1024
-	codePage    = clockPage + pageSize
-	syscallCode = codePage + pageSize - 8 // holds a syscall instruction, for thread.execute
-	pageSize    = 4096
+	clockPage    = 0x2_0000_0000 // free in every program: below Go's heap, above what the linker places
+	zeroTimespec = clockPage + 64
+	scratchArea  = clockPage + 1024
+	codePage     = clockPage + pageSize
+	syscallCode  = codePage + pageSize - 8 // holds a syscall instruction, for thread.execute
+	pageSize     = 4096
 )
 
-// began is the virtual time at the start of every run, in nanoseconds since 1970. It is in the past, so that file times
+// epoch is the virtual time at the start of every run, in nanoseconds since 1970. It is in the past, so that file times
 // stamped by the real clock can be told apart from virtual times that the program sets.
-var began = uint64(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano())
+var epoch = uint64(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano())
 
 // clock is the program's virtual time, in nanoseconds since 1970. Each read advances it by at least readTakes; see
 // pace.
@@ -37,23 +37,23 @@ type clock struct {
 // pace says how far each clock read advances virtual time. The step starts at readTakes, and grows for as long as the
 // program makes no system call. Otherwise a loop that spins until a deadline would need too many reads to reach it.
 type pace struct {
-	level int32 // number of initial reads that each take readTakes
-	grows int32 // each further read takes this many ns more than the previous one
+	constantReads int32 // number of initial reads that each take readTakes
+	growth        int32 // each further read takes this many ns more than the previous one
 }
 
 // usualPace is for traced runs, and lightPace for Options.Light. With either, about 4,500 reads fill a time slice.
 // usualPace starts slowly because tests may expect a thousand calls of time.Now, of two reads each, to take under a
 // millisecond.
-var usualPace, lightPace = pace{level: 2500, grows: 4}, pace{grows: 1}
+var usualPace, lightPace = pace{constantReads: 2500, growth: 4}, pace{growth: 1}
 
 // The virtual duration of each operation, in ns. They are nonzero so that a loop that runs until a deadline terminates.
 const (
-	readTakes    = 100
-	callTakes    = 500
-	signalTakes  = 20_000
-	pollTakes    = 50_000
-	collectTakes = 500_000 // half of a garbage collection cycle
-	collectGrows = 250_000 // added to collectTakes per MiB of memory growth
+	readCost     = 100
+	callCost     = 500
+	signalCost   = 20_000
+	pollCost     = 50_000
+	gcCost       = 500_000 // half of a garbage collection cycle
+	gcCostPerMiB = 250_000 // added to collectTakes per MiB of memory growth
 )
 
 // newClock creates the virtual clock in shared memory. If segment is set, that is a System V segment, which a process
@@ -73,22 +73,22 @@ func newClock(segment bool) (*clock, error) {
 		_ = syscall.Close(fd)
 		return nil, fmt.Errorf("map the page for the clock: %w", err)
 	}
-	c.set(began)
+	c.set(epoch)
 	return c, nil
 }
 
-func (c *clock) now() uint64       { return binary.LittleEndian.Uint64(c.page) }
-func (c *clock) set(now uint64)    { binary.LittleEndian.PutUint64(c.page, now) }
-func (c *clock) pass(ns uint64)    { c.set(c.now() + ns) }
-func (c *clock) alarm(at uint64)   { binary.LittleEndian.PutUint64(c.page[8:], at) }
-func (c *clock) reach(when uint64) { c.set(max(c.now(), when)) }
+func (c *clock) now() uint64           { return binary.LittleEndian.Uint64(c.page) }
+func (c *clock) set(now uint64)        { binary.LittleEndian.PutUint64(c.page, now) }
+func (c *clock) advance(ns uint64)     { c.set(c.now() + ns) }
+func (c *clock) setAlarm(at uint64)    { binary.LittleEndian.PutUint64(c.page[8:], at) }
+func (c *clock) advanceTo(when uint64) { c.set(max(c.now(), when)) }
 
-// called runs at each intercepted system call. It resets three values in the clock page: the virtual time per clock
+// resetAtCall runs at each intercepted system call. It resets three values in the clock page: the virtual time per clock
 // read (see pace), the number of clock reads that Go's scheduler may make without advancing the clock (freeSamples),
 // and the iteration counter of busy-wait loops.
-func (c *clock) called() {
-	binary.LittleEndian.PutUint32(c.page[24:], uint32(readTakes-c.pace.level*c.pace.grows))
-	binary.LittleEndian.PutUint32(c.page[28:], uint32(c.pace.grows))
+func (c *clock) resetAtCall() {
+	binary.LittleEndian.PutUint32(c.page[24:], uint32(readCost-c.pace.constantReads*c.pace.growth))
+	binary.LittleEndian.PutUint32(c.page[28:], uint32(c.pace.growth))
 	binary.LittleEndian.PutUint32(c.page[samplesLeft-clockPage:], freeSamples)
 	c.setLaps(firstBatch)
 }
@@ -102,10 +102,10 @@ func (c *clock) close() {
 	_ = syscall.Close(c.fd)
 }
 
-// tick marks a sched_yield call that comes from the virtual clock. The clock's code makes that call, with tick as its
+// alarmMarker marks a sched_yield call that comes from the virtual clock. The clock's code makes that call, with tick as its
 // argument, when a thread reads the clock at or after the alarm time (the second word of the clock's page). This lets
 // the scheduler run other threads that are due.
-const tick = 0x7e1cc10c
+const alarmMarker = 0x7e1cc10c
 
 // clockCode returns the machine code that replaces the vDSO's functions, and the offset of each function in it.
 func clockCode() (code []byte, entries map[string]int) {
@@ -114,9 +114,9 @@ func clockCode() (code []byte, entries map[string]int) {
 	read = append(read,
 		0x8b, 0x48, 28, //                mov ecx, [rax+28]
 		0x0f, 0xc1, 0x48, 24, //          xadd [rax+24], ecx
-		0x83, 0xf9, readTakes, //         cmp ecx, readTakes
+		0x83, 0xf9, readCost, //         cmp ecx, readTakes
 		0x7d, 5, //                       jge over the next one
-		0xb9, readTakes, 0, 0, 0, //      mov ecx, readTakes
+		0xb9, readCost, 0, 0, 0, //      mov ecx, readTakes
 		0xf0, 0x48, 0x0f, 0xc1, 0x08) //  lock xadd [rax], rcx
 	divide := []byte{
 		0x31, 0xd2, //                    xor edx, edx
@@ -130,7 +130,7 @@ func clockCode() (code []byte, entries map[string]int) {
 		0x49, 0x89, 0xc8, //                    mov r8, rcx
 		0x48, 0x3b, 0x48, 8, //                 cmp rcx, [rax+8]
 		0x72, 12, //                            jb on
-		0xbf, tick&0xff, tick>>8&0xff, tick>>16&0xff, tick>>24, // mov edi, tick
+		0xbf, alarmMarker&0xff, alarmMarker>>8&0xff, alarmMarker>>16&0xff, alarmMarker>>24, // mov edi, tick
 		0xb8, syscall.SYS_SCHED_YIELD, 0, 0, 0, // mov eax, SYS_sched_yield
 		0x0f, 0x05, //                          syscall
 		0x4c, 0x89, 0xc0) //                on: mov rax, r8

@@ -24,22 +24,22 @@ func containerFilter(others ...uint32) []byte {
 		p = binary.LittleEndian.AppendUint16(p, code)
 		p = binary.LittleEndian.AppendUint32(append(p, yes, no), k)
 	}
-	add(load, 0, 0, nr)
-	add(jumpIfEqual, 0, 1, sysClone3)
-	add(end, 0, 0, refuse|noSuchCall)
+	add(bpfLoad, 0, 0, nr)
+	add(bpfJumpIfEqual, 0, 1, sysClone3)
+	add(bpfReturn, 0, 0, refuse|noSuchCall)
 	const unshare, setns, perf, bpf, kcmp, userfaultfd, madvise, rings = 272, 308, 298, 321, 312, 323, 440, 425
 	for _, call := range append(others, sysPidfdGetfd, unshare, setns, perf, bpf, kcmp, userfaultfd, madvise, rings, syscall.SYS_MOUNT) {
-		add(jumpIfEqual, 0, 1, call)
-		add(end, 0, 0, refuse|noPermission)
+		add(bpfJumpIfEqual, 0, 1, call)
+		add(bpfReturn, 0, 0, refuse|noPermission)
 	}
-	add(jumpIfEqual, 1, 0, syscall.SYS_PERSONALITY)
-	add(end, 0, 0, allow)
-	add(load, 0, 0, first)
+	add(bpfJumpIfEqual, 1, 0, syscall.SYS_PERSONALITY)
+	add(bpfReturn, 0, 0, retAllow)
+	add(bpfLoad, 0, 0, first)
 	for _, permitted := range []uint32{0, 8, 0x20000, 0x20008, 0xffffffff} {
-		add(jumpIfEqual, 0, 1, permitted)
-		add(end, 0, 0, allow)
+		add(bpfJumpIfEqual, 0, 1, permitted)
+		add(bpfReturn, 0, 0, retAllow)
 	}
-	add(end, 0, 0, refuse|noPermission)
+	add(bpfReturn, 0, 0, refuse|noPermission)
 	return p
 }
 
@@ -52,7 +52,7 @@ func contain(command *exec.Cmd, others ...uint32) error {
 		return err
 	}
 	id := command.Process.Pid
-	if _, _, err := stopped(oneThread, id, 0); err != nil {
+	if _, _, err := waitForStop(oneThread, id, 0); err != nil {
 		return err
 	}
 	m, err := newImage(id)
@@ -67,7 +67,7 @@ func contain(command *exec.Cmd, others ...uint32) error {
 	if _, err := m.in.call(sysSeccomp, setFilter, 0, at); err != nil {
 		return err
 	}
-	if err := m.in.done(); err != nil {
+	if err := m.in.restore(); err != nil {
 		return err
 	}
 	return syscall.PtraceDetach(id)

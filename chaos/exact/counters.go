@@ -52,7 +52,7 @@ func (cs *counters) contains(at uint64) bool { return at-cs.area < uint64(len(cs
 
 // addCounters writes counting code for each flag loop that lies in the address range r of function f, and returns the
 // new counters. The caller activates them by writing each counter's jump into its loop.
-func (p *process) addCounters(t *thread, f function, r addresses) []*counter {
+func (p *process) addCounters(t *thread, f function, r addressRange) []*counter {
 	cs := &p.breakpoints.counters
 	if cs.area == 0 {
 		return nil

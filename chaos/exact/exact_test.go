@@ -32,7 +32,7 @@ func output(t *testing.T, name string, seed uint64) string {
 	if err := r.Wait(); err != nil {
 		t.Fatalf("%s: %v\n%s", name, err, out.Bytes())
 	}
-	if warnings := r.Doubts(); len(warnings) > 0 && (name != "children" || !slices.Equal(warnings, []string{warnNumbers})) {
+	if warnings := r.Doubts(); len(warnings) > 0 && (name != "children" || !slices.Equal(warnings, []string{warnIDs})) {
 		t.Errorf("%s: doubts: %q", name, r.Doubts())
 	}
 	return out.String()

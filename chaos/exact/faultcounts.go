@@ -16,7 +16,7 @@ import (
 // hideFaultCounts makes the calls fail that count or sample a thread's page faults, and turns huge pages off. The CPU
 // time of the whole process stays readable, for a program's report.
 func (m *image) hideFaultCounts() error {
-	if err := m.keepPagesApart(); err != nil {
+	if err := m.disablePageMerging(); err != nil {
 		return err
 	}
 
@@ -25,12 +25,12 @@ func (m *image) hideFaultCounts() error {
 	add := func(code uint16, yes, no uint8, k uint32) {
 		p = binary.LittleEndian.AppendUint32(append(binary.LittleEndian.AppendUint16(p, code), yes, no), k)
 	}
-	add(load, 0, 0, nr)
-	add(jumpIfEqual, 3, 0, sysPerfEventOpen)
-	add(jumpIfEqual, 0, 3, syscall.SYS_GETRUSAGE)
-	add(load, 0, 0, first)
-	add(jumpIfEqual, 0, 1, syscall.RUSAGE_THREAD)
-	add(end, 0, 0, refuse)
-	add(end, 0, 0, allow)
-	return m.listen(p)
+	add(bpfLoad, 0, 0, nr)
+	add(bpfJumpIfEqual, 3, 0, sysPerfEventOpen)
+	add(bpfJumpIfEqual, 0, 3, syscall.SYS_GETRUSAGE)
+	add(bpfLoad, 0, 0, first)
+	add(bpfJumpIfEqual, 0, 1, syscall.RUSAGE_THREAD)
+	add(bpfReturn, 0, 0, refuse)
+	add(bpfReturn, 0, 0, retAllow)
+	return m.installFilter(p)
 }

@@ -20,21 +20,21 @@ type fileClock struct {
 	clock *clock
 	procs *processTable
 
-	marks  []fileMark
-	opened bool   // a file or directory may have changed since the last fileMark
-	writer bool   // the program has opened a file for writing
-	writes uint64 // the processes' total number of write calls at the last check
+	marks            []fileMark
+	maybeChanged     bool   // a file or directory may have changed since the last fileMark
+	openedForWriting bool   // the program has opened a file for writing
+	writes           uint64 // the processes' total number of write calls at the last check
 
-	set map[uint64]bool // the times that the program has given to files, in seconds
+	explicit map[uint64]bool // the times that the program has given to files, in seconds
 }
 
 // fileMark links the two clocks: a file that the kernel stamped at time real or later was changed at virtual time
 // virtual or later. Both are in nanoseconds since 1970.
 type fileMark struct{ real, virtual uint64 }
 
-// stamp returns the timestamp that the kernel would give a file now. Since Linux 6.13, each call returns a new value,
+// fileTimeNow returns the timestamp that the kernel would give a file now. Since Linux 6.13, each call returns a new value,
 // and no file gets an earlier stamp afterwards. On older kernels the value changes only at each timer interrupt.
-func (c *clock) stamp() uint64 {
+func (c *clock) fileTimeNow() uint64 {
 	var info syscall.Stat_t
 	_ = syscall.Fchmod(c.fd, 0o600) // cannot fail on the clock's own file
 	_ = syscall.Fstat(c.fd, &info)
@@ -49,33 +49,33 @@ func (f *fileClock) markFileTime() {
 	if n := len(f.marks); n > 0 && now < f.marks[n-1].virtual+fileTick {
 		return
 	}
-	before := f.clock.stamp()
-	stamp := f.clock.stamp()
+	before := f.clock.fileTimeNow()
+	stamp := f.clock.fileTimeNow()
 	if stamp == before && (len(f.marks) == 0 || f.changedFiles()) {
-		for ; stamp == before; stamp = f.clock.stamp() {
+		for ; stamp == before; stamp = f.clock.fileTimeNow() {
 			time.Sleep(100 * time.Microsecond)
 		}
 	}
-	f.marks, f.opened = append(f.marks, fileMark{stamp, now}), false
+	f.marks, f.maybeChanged = append(f.marks, fileMark{stamp, now}), false
 }
 
 // changedFiles reports whether the program may have changed a file since the last fileMark was added.
 func (f *fileClock) changedFiles() bool {
-	if !f.writer {
-		return f.opened
+	if !f.openedForWriting {
+		return f.maybeChanged
 	}
 	before := f.writes
 	f.writes = 0
-	for _, p := range f.procs.processes {
-		_, writes, _ := p.written()
+	for _, p := range f.procs.all {
+		_, writes, _ := p.writeCounts()
 		f.writes += writes
 	}
-	return f.opened || f.writes != before
+	return f.maybeChanged || f.writes != before
 }
 
-// setsFileTimes handles a call of the utime family. It records the seconds of the two file times that the program sets,
+// noteExplicitTimes handles a call of the utime family. It records the seconds of the two file times that the program sets,
 // so that translate leaves those times unchanged.
-func (f *fileClock) setsFileTimes(t *thread) {
+func (f *fileClock) noteExplicitTimes(t *thread) {
 	at, size := t.argument(1), uint64(16) // of a struct timeval or timespec
 	switch t.call() {
 	case syscall.SYS_UTIME:
@@ -83,12 +83,12 @@ func (f *fileClock) setsFileTimes(t *thread) {
 	case syscall.SYS_FUTIMESAT, syscall.SYS_UTIMENSAT:
 		at = t.argument(2)
 	}
-	if f.set == nil {
-		f.set = map[uint64]bool{}
+	if f.explicit == nil {
+		f.explicit = map[uint64]bool{}
 	}
 	for i := range uint64(2) {
 		if seconds, ok := readWord(t, at+i*size, 8); ok {
-			f.set[seconds] = true
+			f.explicit[seconds] = true
 		}
 	}
 }
@@ -104,14 +104,14 @@ func (f *fileClock) translate(stamp uint64, old bool) uint64 {
 	switch {
 	case i > 0 && stamp <= uint64(time.Now().UnixNano()):
 		return f.marks[i-1].virtual
-	case i == 0 && stamp >= began && (old || !f.set[stamp/1e9]):
-		return began - uint64(time.Minute) + (stamp-began)>>squeeze
+	case i == 0 && stamp >= epoch && (old || !f.explicit[stamp/1e9]):
+		return epoch - uint64(time.Minute) + (stamp-epoch)>>squeeze
 	}
 	return stamp
 }
 
-// described runs after a system call of the stat family, and replaces the file times in its result by virtual times.
-func (f *fileClock) described(t *thread) {
+// rewriteStat runs after a system call of the stat family, and replaces the file times in its result by virtual times.
+func (f *fileClock) rewriteStat(t *thread) {
 	const size = 128
 	at, changed, fields := t.argument(1), 104, []int{72, 88, 104} // struct stat: st_atim, st_mtim, st_ctim
 	switch t.call() {
@@ -121,7 +121,7 @@ func (f *fileClock) described(t *thread) {
 		at, changed, fields = t.argument(4), 96, []int{64, 80, 96, 112} // stx_atime, stx_btime, stx_ctime, stx_mtime
 	}
 	var info [size]byte
-	if t.regs.Rax != 0 || !readMemory(t.of.id, at, info[:]) {
+	if t.regs.Rax != 0 || !readMemory(t.proc.id, at, info[:]) {
 		return
 	}
 	read := func(field int) uint64 {
@@ -137,5 +137,5 @@ func (f *fileClock) described(t *thread) {
 			copy(info[field:], timespec(f.translate(stamp, old)))
 		}
 	}
-	_ = writeMemory(t.of.id, at, info[:])
+	_ = writeMemory(t.proc.id, at, info[:])
 }

@@ -15,9 +15,9 @@ func TestChangesWithoutWritesAreNoticed(t *testing.T) {
 		"symlinkat": syscall.SYS_SYMLINKAT, "ftruncate": syscall.SYS_FTRUNCATE, "fchmod": syscall.SYS_FCHMOD,
 		"mkdirat": syscall.SYS_MKDIRAT,
 	} {
-		auditor := &callAuditor{mode: &mode{observes: true}, files: new(fileClock)}
-		caller := &thread{of: new(process), regs: syscall.PtraceRegs{Orig_rax: call}}
-		if !auditor.observeCall(caller) || !auditor.files.changedFiles() {
+		auditor := &callAuditor{mode: &mode{full: true}, files: new(fileClock)}
+		caller := &thread{proc: new(process), regs: syscall.PtraceRegs{Orig_rax: call}}
+		if !auditor.audit(caller) || !auditor.files.changedFiles() {
 			t.Errorf("%s does not count as a change of files", name)
 		}
 	}

@@ -40,13 +40,13 @@ var tracedCalls = append([]uint32{
 	sysFutexWaitv, sysFutexWake, sysFutexWait, sysFutexRequeue,
 }, signalCalls...)
 
-// addressed lists the calls that are intercepted only if their fifth argument, a socket address, is not null.
-var addressed = []uint32{syscall.SYS_SENDTO, syscall.SYS_RECVFROM}
+// addressCalls lists the calls that are intercepted only if their fifth argument, a socket address, is not null.
+var addressCalls = []uint32{syscall.SYS_SENDTO, syscall.SYS_RECVFROM}
 
 // BPF opcodes and seccomp return values.
 const (
-	load, jumpIfEqual, end  = 0x20, 0x15, 0x06
-	retTrace, notify, allow = 0x7ff00000, 0x7fc00000, 0x7fff0000 // SECCOMP_RET_TRACE, SECCOMP_RET_USER_NOTIF, SECCOMP_RET_ALLOW
+	bpfLoad, bpfJumpIfEqual, bpfReturn = 0x20, 0x15, 0x06
+	retTrace, retNotify, retAllow      = 0x7ff00000, 0x7fc00000, 0x7fff0000 // SECCOMP_RET_TRACE, SECCOMP_RET_USER_NOTIF, SECCOMP_RET_ALLOW
 )
 
 // filter returns a seccomp program, as struct sock_filter entries of eight bytes, that makes the intercepted system
@@ -58,7 +58,7 @@ func filter(places, observes, orders bool) []byte {
 	if !observes {
 		return filterFor(lightCalls, retTrace, places)
 	}
-	calls := slices.Concat(commonCalls, tracedCalls, observedCalls, []uint32{syscall.SYS_TGKILL})
+	calls := slices.Concat(commonCalls, tracedCalls, auditedCalls, []uint32{syscall.SYS_TGKILL})
 	if orders {
 		calls = append(calls, syscall.SYS_CLONE, sysClone3)
 	}
@@ -67,7 +67,7 @@ func filter(places, observes, orders bool) []byte {
 
 // lightFilter returns the seccomp program for a run that is not traced.
 func lightFilter() []byte {
-	return filterFor(slices.Concat(lightCalls, births, makers), notify, false)
+	return filterFor(slices.Concat(lightCalls, threadStartCalls, cloneCalls), retNotify, false)
 }
 
 func filterFor(calls []uint32, action uint32, places bool) []byte {
@@ -77,42 +77,42 @@ func filterFor(calls []uint32, action uint32, places bool) []byte {
 		p = binary.LittleEndian.AppendUint16(p, code)
 		p = binary.LittleEndian.AppendUint32(append(p, yes, no), k)
 	}
-	add(load, 0, 0, architecture)
-	add(jumpIfEqual, 1, 0, amd64)
-	add(end, 0, 0, allow)
-	add(load, 0, 0, nr)
+	add(bpfLoad, 0, 0, architecture)
+	add(bpfJumpIfEqual, 1, 0, amd64)
+	add(bpfReturn, 0, 0, retAllow)
+	add(bpfLoad, 0, 0, nr)
 	if slices.Contains(calls, syscall.SYS_TGKILL) {
-		add(jumpIfEqual, 0, 4, syscall.SYS_TGKILL)
-		add(load, 0, 0, third)
-		add(jumpIfEqual, 0, 1, sigSetxid)
-		add(end, 0, 0, action)
-		add(end, 0, 0, allow)
+		add(bpfJumpIfEqual, 0, 4, syscall.SYS_TGKILL)
+		add(bpfLoad, 0, 0, third)
+		add(bpfJumpIfEqual, 0, 1, sigSetxid)
+		add(bpfReturn, 0, 0, action)
+		add(bpfReturn, 0, 0, retAllow)
 	}
 	if places {
-		add(jumpIfEqual, 0, 6, syscall.SYS_MMAP)
-		add(load, 0, 0, first)
-		add(jumpIfEqual, 0, 3, 0)
-		add(load, 0, 0, first+4) // Go's address hints have a zero lower half
-		add(jumpIfEqual, 0, 1, 0)
-		add(end, 0, 0, action)
-		add(end, 0, 0, allow)
+		add(bpfJumpIfEqual, 0, 6, syscall.SYS_MMAP)
+		add(bpfLoad, 0, 0, first)
+		add(bpfJumpIfEqual, 0, 3, 0)
+		add(bpfLoad, 0, 0, first+4) // Go's address hints have a zero lower half
+		add(bpfJumpIfEqual, 0, 1, 0)
+		add(bpfReturn, 0, 0, action)
+		add(bpfReturn, 0, 0, retAllow)
 	}
 	for i, call := range calls {
-		add(jumpIfEqual, uint8(len(calls)-i+len(addressed)+3), 0, call)
+		add(bpfJumpIfEqual, uint8(len(calls)-i+len(addressCalls)+3), 0, call)
 	}
-	for i, call := range addressed {
-		add(jumpIfEqual, uint8(len(addressed)-i), 0, call)
+	for i, call := range addressCalls {
+		add(bpfJumpIfEqual, uint8(len(addressCalls)-i), 0, call)
 	}
-	add(end, 0, 0, allow)
-	add(load, 0, 0, fifth)
-	add(jumpIfEqual, 0, 1, 0)
-	add(end, 0, 0, allow)
-	add(end, 0, 0, action)
+	add(bpfReturn, 0, 0, retAllow)
+	add(bpfLoad, 0, 0, fifth)
+	add(bpfJumpIfEqual, 0, 1, 0)
+	add(bpfReturn, 0, 0, retAllow)
+	add(bpfReturn, 0, 0, action)
 	return p
 }
 
-// listen installs the seccomp filter, so that the program and its children stop before each intercepted call.
-func (m *image) listen(filter []byte) error {
+// installFilter installs the seccomp filter, so that the program and its children stop before each intercepted call.
+func (m *image) installFilter(filter []byte) error {
 	const setFilter = 1
 	at, err := m.writeFilter(filter)
 	if err != nil {
@@ -128,7 +128,7 @@ func (m *image) listen(filter []byte) error {
 // struct's address. It also sets no_new_privs, which an unprivileged process needs to install a filter.
 func (m *image) writeFilter(program []byte) (at uint64, err error) {
 	const noNewPrivileges = 38
-	at = (m.in.before.Rsp - 4096) &^ 15
+	at = (m.in.savedRegs.Rsp - 4096) &^ 15
 	header := binary.LittleEndian.AppendUint64(nil, uint64(len(program)/8))
 	header = binary.LittleEndian.AppendUint64(header, at+16)
 	if err := poke(m.in.id, at, append(header, program...)); err != nil {

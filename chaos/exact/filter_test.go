@@ -18,15 +18,15 @@ func judge(t *testing.T, program []byte, call uint32, first uint64) uint32 {
 	for at := 0; at < len(program); at += 8 {
 		k := binary.LittleEndian.Uint32(program[at+4:])
 		switch binary.LittleEndian.Uint16(program[at:]) {
-		case load:
+		case bpfLoad:
 			value = binary.LittleEndian.Uint32(data[k:])
-		case jumpIfEqual:
+		case bpfJumpIfEqual:
 			jump := program[at+3]
 			if value == k {
 				jump = program[at+2]
 			}
 			at += 8 * int(jump)
-		case end:
+		case bpfReturn:
 			return k
 		}
 	}
@@ -43,12 +43,12 @@ func TestFilterLeavesWishesForAddressesAlone(t *testing.T) {
 		want   uint32
 	}{
 		{true, syscall.SYS_MMAP, 0, retTrace},
-		{true, syscall.SYS_MMAP, 0xc0 << 32, allow},
-		{true, syscall.SYS_MMAP, 4096, allow},
-		{false, syscall.SYS_MMAP, 0, allow},
+		{true, syscall.SYS_MMAP, 0xc0 << 32, retAllow},
+		{true, syscall.SYS_MMAP, 4096, retAllow},
+		{false, syscall.SYS_MMAP, 0, retAllow},
 		{true, syscall.SYS_FUTEX, 0, retTrace},
-		{true, syscall.SYS_WRITE, 0, allow},
-		{true, syscall.SYS_SENDTO, 0, allow},
+		{true, syscall.SYS_WRITE, 0, retAllow},
+		{true, syscall.SYS_SENDTO, 0, retAllow},
 	} {
 		if got := judge(t, filter(c.places, false, false), c.call, c.first); got != c.want {
 			t.Errorf("places %v, call %d of %x: %x, want %x", c.places, c.call, c.first, got, c.want)

@@ -26,19 +26,19 @@ var deadEnds = []string{"runtime.panic", "runtime.gopanic", "runtime.goPanic", "
 // flagLoops finds the loops of a function that wait for a flag, and returns for each an instruction that a jump to its
 // counter can replace. Instructions that have a breakpoint in taken are not chosen.
 func (f function) flagLoops(taken map[uint64]*breakpoint) (sites []instruction) {
-	w := flow{f.of, slices.Collect(f.instructions())}
-	var back []addresses
+	w := flow{f.table, slices.Collect(f.instructions())}
+	var back []addressRange
 	for _, in := range w.code {
 		if in.jumps() && in.target() <= in.at && (in.target() > f.entry || in.branches()) {
-			back = append(back, addresses{in.target(), in.next})
+			back = append(back, addressRange{in.target(), in.next})
 		}
 	}
 	for i, in := range w.code {
-		if !in.branches() || !slices.ContainsFunc(back, func(r addresses) bool { return r.from <= in.at && in.at < r.to }) {
+		if !in.branches() || !slices.ContainsFunc(back, func(r addressRange) bool { return r.from <= in.at && in.at < r.to }) {
 			continue
 		}
 		if read, found := w.flagRead(i); found {
-			if stay, found := w.staysAt(i, read); found {
+			if stay, found := w.loopSuccessor(i, read); found {
 				sites = append(sites, w.counterSite(stay, i, taken)...)
 			}
 		}
@@ -92,26 +92,26 @@ func (w flow) flagRead(branch int) (read instruction, found bool) {
 	return read, false
 }
 
-// staysAt checks that the conditional jump with index branch is the only exit of a loop that waits for a flag. If so,
+// loopSuccessor checks that the conditional jump with index branch is the only exit of a loop that waits for a flag. If so,
 // it returns the address of the jump's successor inside the loop. read is the instruction that reads the flag.
-func (w flow) staysAt(branch int, read instruction) (stay uint64, found bool) {
+func (w flow) loopSuccessor(branch int, read instruction) (stay uint64, found bool) {
 	in := w.code[branch]
 	for _, way := range [][2]uint64{{in.next, in.target()}, {in.target(), in.next}} {
 		body, leaves := w.reach(way[0], branch, -1)
 		if leaves || !body[branch] {
 			continue
 		}
-		if _, leaves := w.reach(way[1], branch, -1); leaves && w.shares(body, read) {
+		if _, leaves := w.reach(way[1], branch, -1); leaves && w.flagIsShared(body, read) {
 			return way[0], true
 		}
 	}
 	return 0, false
 }
 
-// shares guesses whether the flag that a loop reads is shared with another goroutine. That is assumed if the loop calls
+// flagIsShared guesses whether the flag that a loop reads is shared with another goroutine. That is assumed if the loop calls
 // a mutex method, or if the read looks atomic: a separate load that is not from the stack. The compiler folds a plain
 // load into its comparison, but never an atomic one.
-func (w flow) shares(body []bool, read instruction) bool {
+func (w flow) flagIsShared(body []bool, read instruction) bool {
 	for i, in := range w.code {
 		if body[i] && strings.Contains(w.callee(in), "Mutex).") {
 			return true

@@ -17,38 +17,38 @@ import (
 // functions is a Go program's function table, pclntab, which stripped programs have too. Package debug/gosym reads it,
 // but does not list where lines begin. The layout is that of pcHeader and _func in Go's runtime, since Go 1.20.
 type functions struct {
-	count                               int
-	names, units, files, values, listed part
-	base                                uint64 // the address to which the table's offsets are relative
-	text                                []byte // the code, as in the file
-	textAt                              uint64
-	root                                string            // the folder of the standard library's sources
-	effects                             map[uint64]effect // cache of effectOfCall, by the function's entry address
+	count                              int
+	names, units, files, values, index tableBytes
+	base                               uint64 // the address to which the table's offsets are relative
+	text                               []byte // the code, as in the file
+	textAt                             uint64
+	goroot                             string            // the folder of the standard library's sources
+	effects                            map[uint64]effect // cache of effectOfCall, by the function's entry address
 }
 
-// part is a section of the function table. Reads beyond its end yield zeros instead of panicking.
-type part []byte
+// tableBytes is a section of the function table. Reads beyond its end yield zeros instead of panicking.
+type tableBytes []byte
 
-func (p part) from(at uint32) part { return p[min(int(at), len(p)):] }
+func (p tableBytes) from(at uint32) tableBytes { return p[min(int(at), len(p)):] }
 
 // word returns the i-th 32-bit word.
-func (p part) word(i int) uint32 {
+func (p tableBytes) word(i int) uint32 {
 	if i < 0 || 4*i+4 > len(p) {
 		return 0
 	}
 	return binary.LittleEndian.Uint32(p[4*i:])
 }
 
-func (p part) text() string {
+func (p tableBytes) text() string {
 	text, _, _ := bytes.Cut(p, []byte{0})
 	return string(text)
 }
 
 // function is one entry of the table.
 type function struct {
-	of         *functions
+	table      *functions
 	entry, end uint64
-	record     part
+	record     tableBytes
 }
 
 // The indexes of the 32-bit words in a function's record (runtime._func) that locate its name, file table, line table
@@ -92,11 +92,11 @@ func (p *process) readFunctions() *functions {
 	if err != nil {
 		return nil
 	}
-	section, text, e := functionTable(f), f.Section(".text"), p.enters()
+	section, text, e := functionTable(f), f.Section(".text"), p.switchPoints()
 	if section == nil || text == nil || e == nil {
 		return nil
 	}
-	contents := func(s *elf.Section) part {
+	contents := func(s *elf.Section) tableBytes {
 		rest := p.file[min(s.Offset, uint64(len(p.file))):]
 		return rest[:min(s.Size, uint64(len(rest)))]
 	}
@@ -105,22 +105,22 @@ func (p *process) readFunctions() *functions {
 	if all.word(0) != magic {
 		return nil
 	}
-	field := func(i int) part { return all.from(all.word(2 * i)) } // of 64 bits
-	table := &functions{names: field(4), units: field(5), files: field(6), values: field(7), listed: field(8),
-		text: contents(text), textAt: text.Addr + p.start - f.Entry, effects: map[uint64]effect{}}
-	table.count = min(int(all.word(2)), len(table.listed)/8)
+	field := func(i int) tableBytes { return all.from(all.word(2 * i)) } // of 64 bits
+	table := &functions{names: field(4), units: field(5), files: field(6), values: field(7), index: field(8),
+		text: contents(text), textAt: text.Addr + p.entryPoint - f.Entry, effects: map[uint64]effect{}}
+	table.count = min(int(all.word(2)), len(table.index)/8)
 	main, found := table.named("runtime.main")
 	if !found || !table.locate(e) {
 		return nil
 	}
-	table.root = strings.TrimSuffix(main.file(), "runtime/proc.go")
+	table.goroot = strings.TrimSuffix(main.file(), "runtime/proc.go")
 	return table
 }
 
 // locate computes fs.base, the address to which the table's code offsets are relative. It uses e.at[0], the address of
 // the last instruction of the runtime's gogo function. As a check, it reports whether e.at[1] then lies in
 // runtime.systemstack.
-func (fs *functions) locate(e *entrance) bool {
+func (fs *functions) locate(e *switchPoints) bool {
 	const aligned, jump = 32, 2 // function alignment, and size of gogo's last instruction
 	gogo, found := fs.named("gogo")
 	fs.base = (e.at[0]+jump+aligned-1)&^(aligned-1) - gogo.end
@@ -128,29 +128,29 @@ func (fs *functions) locate(e *entrance) bool {
 	return found && other.entry <= e.at[1] && e.at[1] < other.end
 }
 
-// number returns the i-th function in address order.
-func (fs *functions) number(i int) function {
-	entry, record, end := fs.listed.word(2*i), fs.listed.word(2*i+1), fs.listed.word(2*i+2)
-	return function{fs, fs.base + uint64(entry), fs.base + uint64(end), fs.listed.from(record)}
+// at returns the i-th function in address order.
+func (fs *functions) at(i int) function {
+	entry, record, end := fs.index.word(2*i), fs.index.word(2*i+1), fs.index.word(2*i+2)
+	return function{fs, fs.base + uint64(entry), fs.base + uint64(end), fs.index.from(record)}
 }
 
 // all yields the functions in address order.
 func (fs *functions) all(yield func(function) bool) {
-	for i := 0; i < fs.count && yield(fs.number(i)); i++ {
+	for i := 0; i < fs.count && yield(fs.at(i)); i++ {
 	}
 }
 
 // within yields the functions that overlap a range.
-func (fs *functions) within(r addresses) iter.Seq[function] {
+func (fs *functions) within(r addressRange) iter.Seq[function] {
 	return func(yield func(function) bool) {
-		i := sort.Search(fs.count, func(i int) bool { return fs.number(i).end > r.from })
-		for ; i < fs.count && fs.number(i).entry < r.to && yield(fs.number(i)); i++ {
+		i := sort.Search(fs.count, func(i int) bool { return fs.at(i).end > r.from })
+		for ; i < fs.count && fs.at(i).entry < r.to && yield(fs.at(i)); i++ {
 		}
 	}
 }
 
 func (f function) isNamed(name string) bool {
-	text := f.of.names.from(f.record.word(nameWord))
+	text := f.table.names.from(f.record.word(nameWord))
 	return len(text) > len(name) && text[len(name)] == 0 && string(text[:len(name)]) == name
 }
 
@@ -162,7 +162,7 @@ func (fs *functions) named(name string) (function, bool) {
 		if backwards {
 			i = fs.count - 1 - i
 		}
-		if f := fs.number(i); f.isNamed(name) {
+		if f := fs.at(i); f.isNamed(name) {
 			return f, true
 		}
 	}
@@ -171,7 +171,7 @@ func (fs *functions) named(name string) (function, bool) {
 
 // nameAt returns the name of the function that contains an address, or "".
 func (fs *functions) nameAt(at uint64) string {
-	for f := range fs.within(addresses{at, at + 1}) {
+	for f := range fs.within(addressRange{at, at + 1}) {
 		return f.name()
 	}
 	return ""
@@ -191,7 +191,7 @@ func (fs *functions) callSite(caller, callee string) (instruction, bool) {
 
 // code returns the function's code as it is in the file, or nil.
 func (f function) code() []byte {
-	fs := f.of
+	fs := f.table
 	if f.entry < fs.textAt || f.end < f.entry || f.end-fs.textAt > uint64(len(fs.text)) {
 		return nil
 	}
@@ -200,28 +200,28 @@ func (f function) code() []byte {
 
 func (f function) instructions() iter.Seq[instruction] { return instructions(f.code(), f.entry) }
 
-func (f function) name() string { return f.of.names.from(f.record.word(nameWord)).text() }
+func (f function) name() string { return f.table.names.from(f.record.word(nameWord)).text() }
 
 // file is the path of the source file in which the function begins.
 func (f function) file() string {
-	for s := range f.stretches(filesWord) {
-		return f.of.files.from(f.of.units.word(int(f.record.word(unitWord)) + s.value)).text()
+	for s := range f.pcValues(filesWord) {
+		return f.table.files.from(f.table.units.word(int(f.record.word(unitWord)) + s.value)).text()
 	}
 	return ""
 }
 
-// stretch is a range of code that has one value, such as a line number. It starts at an instruction boundary.
-type stretch struct {
+// pcRange is a range of code that has one value, such as a line number. It starts at an instruction boundary.
+type pcRange struct {
 	from, to uint64
 	value    int
 }
 
-// stretches decodes one of the function's PC-value tables, such as its line numbers. Such a table consists of pairs of
+// pcValues decodes one of the function's PC-value tables, such as its line numbers. Such a table consists of pairs of
 // a value delta and a length. The argument selects the table: filesWord or linesWord.
-func (f function) stretches(word int) iter.Seq[stretch] {
-	return func(yield func(stretch) bool) {
+func (f function) pcValues(word int) iter.Seq[pcRange] {
+	return func(yield func(pcRange) bool) {
 		at := f.record.word(word)
-		data, s := f.of.values.from(at), stretch{to: f.entry, value: -1}
+		data, s := f.table.values.from(at), pcRange{to: f.entry, value: -1}
 		for at != 0 {
 			change, n := binary.Varint(data)
 			if n <= 0 || change == 0 && s.to != f.entry {
@@ -231,7 +231,7 @@ func (f function) stretches(word int) iter.Seq[stretch] {
 			if m <= 0 || length > f.end-s.to {
 				return
 			}
-			data, s = data[n+m:], stretch{s.to, s.to + length, s.value + int(change)}
+			data, s = data[n+m:], pcRange{s.to, s.to + length, s.value + int(change)}
 			if length > 0 && !yield(s) {
 				return
 			}

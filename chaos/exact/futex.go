@@ -18,27 +18,27 @@ type futexes struct {
 	queue *runQueue
 }
 
-// futex emulates the wait, wake and requeue operations of the futex system call. The kernel runs all others.
-func (fx *futexes) futex(t *thread) {
+// handle emulates the wait, wake and requeue operations of the futex system call. The kernel runs all others.
+func (fx *futexes) handle(t *thread) {
 	at, count := t.argument(0), int64(int32(t.argument(2)))
 	switch operation := t.argument(1) & futexOperation; operation {
 	case futexWait, futexWaitBits:
-		fx.waitAt(t, at, operation)
+		fx.wait(t, at, operation)
 	case futexWake, futexWakeBits:
-		t.answer(fx.wake(t.of, at, count, everyBit))
+		t.answer(fx.wake(t.proc, at, count, everyBit))
 	case futexCompareRequeue, futexRequeue:
 		if word, _ := readWord(t, at, 4); operation == futexCompareRequeue && uint32(word) != uint32(t.argument(5)) {
 			t.fail(syscall.EAGAIN)
 			return
 		}
-		n := fx.wake(t.of, at, count, everyBit)
-		t.answer(n + fx.move(t.of, at, t.argument(4), int64(int32(t.argument(3)))))
+		n := fx.wake(t.proc, at, count, everyBit)
+		t.answer(n + fx.requeue(t.proc, at, t.argument(4), int64(int32(t.argument(3)))))
 	default:
-		t.toEnd, t.blocks = true, true
+		t.stopAtReturn, t.mayBlock = true, true
 	}
 }
 
-func (fx *futexes) waitAt(t *thread, at, operation uint64) {
+func (fx *futexes) wait(t *thread, at, operation uint64) {
 	word, ok := readWord(t, at, 4)
 	if !ok {
 		t.fail(syscall.EFAULT)
@@ -54,12 +54,12 @@ func (fx *futexes) waitAt(t *thread, at, operation uint64) {
 		if operation == futexWait {
 			until += fx.clock.now()
 		}
-		until = deadline(until)
+		until = toDeadline(until)
 	}
 	t.futex = at
-	if t == t.of.monitor.thread && until != 0 {
+	if t == t.proc.sysmon.thread && until != 0 {
 		until = 0 // it is woken on demand, and never advances the clock
-		t.of.monitor.dozes = true
+		t.proc.sysmon.parked = true
 	}
 	fx.queue.wait(until)
 }
@@ -70,22 +70,22 @@ func (fx *futexes) wake(p *process, at uint64, count int64, _ uint32) int64 {
 	n := int64(0)
 	for i := 0; i < len(fx.queue.waiting) && n < count; {
 		w := fx.queue.waiting[i]
-		if w.futex != at || w.of != p {
+		if w.futex != at || w.proc != p {
 			i++
 			continue
 		}
 		n++
 		w.answer(0)
-		fx.queue.woken(w)
+		fx.queue.wake(w)
 	}
 	return n
 }
 
-// move requeues up to count waiters to another address.
-func (fx *futexes) move(p *process, from, to uint64, count int64) int64 {
+// requeue requeues up to count waiters to another address.
+func (fx *futexes) requeue(p *process, from, to uint64, count int64) int64 {
 	n := int64(0)
 	for _, w := range fx.queue.waiting {
-		if w.futex == from && w.of == p && n < count {
+		if w.futex == from && w.proc == p && n < count {
 			w.futex = to
 			n++
 		}

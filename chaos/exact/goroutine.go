@@ -20,14 +20,14 @@ import (
 
 // Byte offsets in Go's runtime structures. The runtime's own assembly depends on the same offsets.
 const (
-	threadOfGoroutine = 48 // g.m
-	schedulerOfThread = 0  // m.g0
-	goroutinesWithin  = 512
+	gOffsetM       = 48 // g.m
+	mOffsetG0      = 0  // m.g0
+	tlsSearchBytes = 512
 )
 
-// entries lists the machine code patterns that locate the instructions at which a thread enters a goroutine. begins is
+// switchPatterns lists the machine code patterns that locate the instructions at which a thread enters a goroutine. begins is
 // the start of the instruction, and before the code that precedes it.
-var entries = [...]struct {
+var switchPatterns = [...]struct {
 	kind           int // index into entrance.at
 	before, begins []byte
 }{
@@ -36,15 +36,15 @@ var entries = [...]struct {
 	{1, []byte{0x48, 0x89, 0xfa, 0x48, 0x8b, 0x3f, 0xff, 0xd7}, []byte{0x48, 0xc7, 0xc1}}, // the same with -buildmode=pie
 }
 
-// entrance holds the addresses at which a program's threads enter goroutines.
-type entrance struct {
-	at     [2]uint64 // the addresses; 0: not found
-	before [2]byte   // the original code under the breakpoints
+// switchPoints holds the addresses at which a program's threads enter goroutines.
+type switchPoints struct {
+	at       [2]uint64 // the addresses; 0: not found
+	original [2]byte   // the original code under the breakpoints
 }
 
-// findEntrance searches the executable of process id for the machine code patterns in entries, and returns their
+// findSwitchPoints searches the executable of process id for the machine code patterns in entries, and returns their
 // addresses in the process. start is the address of the program's entry point in the process.
-func findEntrance(id int, start uint64) (*entrance, error) {
+func findSwitchPoints(id int, start uint64) (*switchPoints, error) {
 	f, err := elf.Open(fmt.Sprintf("/proc/%d/exe", id))
 	if err != nil {
 		return nil, err
@@ -55,19 +55,19 @@ func findEntrance(id int, start uint64) (*entrance, error) {
 		return nil, fmt.Errorf("process %d has no code", id)
 	}
 	const size = 1 << 17
-	e, code := new(entrance), make([]byte, size)
+	e, code := new(switchPoints), make([]byte, size)
 	for from := uint64(0); from < text.Size; from += size - 16 { // overlap, so that no entry spans two chunks
 		n, err := text.ReadAt(code, int64(from))
 		if err != nil && err != io.EOF {
 			return nil, err
 		}
-		for _, entry := range entries {
+		for _, entry := range switchPatterns {
 			if e.at[entry.kind] != 0 {
 				continue
 			}
 			if i, at := entry.kind, bytes.Index(code[:n], slices.Concat(entry.before, entry.begins)); at >= 0 {
 				at += len(entry.before)
-				e.at[i], e.before[i] = text.Addr+from+uint64(at)+start-f.Entry, code[at]
+				e.at[i], e.original[i] = text.Addr+from+uint64(at)+start-f.Entry, code[at]
 			}
 		}
 		if e.at[0] != 0 && e.at[1] != 0 {
@@ -80,11 +80,11 @@ func findEntrance(id int, start uint64) (*entrance, error) {
 // int3 is the opcode of the x86 breakpoint instruction.
 const int3 = 0xcc
 
-// guard sets breakpoints at the addresses where the threads of process id enter goroutines, or removes them if set is
+// setBreakpoints sets breakpoints at the addresses where the threads of process id enter goroutines, or removes them if set is
 // false.
-func (e *entrance) guard(id int, set bool) {
+func (e *switchPoints) setBreakpoints(id int, set bool) {
 	for i, at := range e.at {
-		code := e.before[i]
+		code := e.original[i]
 		if set {
 			code = int3
 		}
@@ -94,9 +94,9 @@ func (e *entrance) guard(id int, set bool) {
 
 // goroutine returns the thread's current goroutine, or 0 if it is unknown. Go keeps it in thread-local storage.
 func (t *thread) goroutine() uint64 {
-	p := t.of
-	var words [goroutinesWithin]byte
-	if !p.isGo || !readMemory(p.id, t.regs.Fs_base-goroutinesWithin, words[:]) {
+	p := t.proc
+	var words [tlsSearchBytes]byte
+	if !p.isGo || !readMemory(p.id, t.regs.Fs_base-tlsSearchBytes, words[:]) {
 		return 0
 	}
 	for at := len(words) - 8; at >= 0; at -= 8 {
@@ -104,56 +104,56 @@ func (t *thread) goroutine() uint64 {
 		if g == 0 || g%8 != 0 {
 			continue
 		}
-		if m := p.pointer(g + threadOfGoroutine); m != 0 && p.pointer(p.pointer(m+schedulerOfThread)+threadOfGoroutine) == m {
+		if m := p.word(g + gOffsetM); m != 0 && p.word(p.word(m+mOffsetG0)+gOffsetM) == m {
 			return g
 		}
 	}
 	return 0
 }
 
-// schedules reports whether the thread is running Go's scheduler (g0) rather than a goroutine.
-func (t *thread) schedules() bool {
+// onG0 reports whether the thread is running Go's scheduler (g0) rather than a goroutine.
+func (t *thread) onG0() bool {
 	g := t.goroutine()
-	return g != 0 && t.of.pointer(t.of.pointer(g+threadOfGoroutine)+schedulerOfThread) == g
+	return g != 0 && t.proc.word(t.proc.word(g+gOffsetM)+mOffsetG0) == g
 }
 
-// dump makes a Go program print all goroutine stacks, this thread's first. If the thread is just entering a goroutine,
+// dumpStacks makes a Go program print all goroutine stacks, this thread's first. If the thread is just entering a goroutine,
 // the stack starts in that goroutine's code rather than the scheduler's.
-func (t *thread) dump() {
-	if e := t.of.entrance; e != nil && t.changed && t.regs.Rip == e.at[0] {
+func (t *thread) dumpStacks() {
+	if e := t.proc.switches; e != nil && t.regsDirty && t.regs.Rip == e.at[0] {
 		t.regs.Rip = t.regs.Rbx // emulate the jump
 	}
-	t.send(syscall.SIGQUIT)
+	t.sendSignal(syscall.SIGQUIT)
 }
 
-// guard sets breakpoints that stop the next thread to enter a goroutine.
-func (p *process) guard() {
-	if !p.guarded {
-		p.guarded = true
-		p.entrance.guard(p.id, true)
+// trapNextSwitch sets breakpoints that stop the next thread to enter a goroutine.
+func (p *process) trapNextSwitch() {
+	if !p.trapsSwitch {
+		p.trapsSwitch = true
+		p.switches.setBreakpoints(p.id, true)
 	}
 }
 
-// enters returns the addresses at which the process's threads enter goroutines, or nil if they are unknown.
-func (p *process) enters() *entrance {
-	if p.isGo && !p.sought {
-		p.sought = true
-		p.entrance, _ = findEntrance(p.id, p.start)
+// switchPoints returns the addresses at which the process's threads enter goroutines, or nil if they are unknown.
+func (p *process) switchPoints() *switchPoints {
+	if p.isGo && !p.switchesSearched {
+		p.switchesSearched = true
+		p.switches, _ = findSwitchPoints(p.id, p.entryPoint)
 	}
-	return p.entrance
+	return p.switches
 }
 
-// inspects reports whether the thread is running runtime code under runtime.systemstack on behalf of a goroutine, as it
+// inSystemStack reports whether the thread is running runtime code under runtime.systemstack on behalf of a goroutine, as it
 // does when the runtime has stopped the world.
-func (t *thread) inspects() bool {
+func (t *thread) inSystemStack() bool {
 	const deepest = 12
-	e, frame := t.of.enters(), t.regs.Rbp
+	e, frame := t.proc.switchPoints(), t.regs.Rbp
 	if e == nil {
 		return false
 	}
 	for range deepest {
 		var words [16]byte // the previous frame pointer and the return address
-		if !readMemory(t.of.id, frame, words[:]) {
+		if !readMemory(t.proc.id, frame, words[:]) {
 			return false
 		}
 		if binary.LittleEndian.Uint64(words[8:]) == e.at[1] {
@@ -164,15 +164,15 @@ func (t *thread) inspects() bool {
 	return false
 }
 
-// entersHelper reports whether a thread at the end of gogo is entering a goroutine that has only runtime code on its
+// entersRuntimeGoroutine reports whether a thread at the end of gogo is entering a goroutine that has only runtime code on its
 // stack.
-func (t *thread) entersHelper() bool {
-	p := t.of
+func (t *thread) entersRuntimeGoroutine() bool {
+	p := t.proc
 	table := p.functions()
 	if table == nil {
 		return false
 	}
-	for at, frame := t.regs.Rbx, t.regs.Rbp; strings.HasPrefix(table.nameAt(at), "runtime."); at, frame = p.pointer(frame+8), p.pointer(frame) {
+	for at, frame := t.regs.Rbx, t.regs.Rbp; strings.HasPrefix(table.nameAt(at), "runtime."); at, frame = p.word(frame+8), p.word(frame) {
 		if frame == 0 {
 			return true
 		}

@@ -14,75 +14,75 @@ import (
 //   - Timers keep the program busy, but the collector finds that the goroutine of a test is leaked: a deadlock.
 //   - Options.Limit has passed: unfinished.
 
-// hangs ends a run that is deadlocked or has reached its time limit, and lists its goroutines for the Finding.
-type hangs struct {
+// hangDetector ends a run that is deadlocked or has reached its time limit, and lists its goroutines for the Finding.
+type hangDetector struct {
 	clock     *clock
 	procs     *processTable
 	progress  *progress
 	orders    *orders
-	idle      *idle
+	idle      *idlePeriod
 	queue     *runQueue
 	sysmon    *sysmonDriver
 	external  *externalWaits
 	network   *network
 	lifecycle *lifecycle
-	tests     *tests
+	tests     *testSeeder
 
-	detects       bool       // deadlock detection is on (Options.Deadlocks)
-	inspector     *inspector // lists the program's goroutines; nil if that is not possible
-	inspecting    bool
-	finding       *Finding
-	limit         time.Time // in real time; zero for none
-	quitSent      bool      // SIGQUIT was sent
-	checkingLeaks bool      // leakCheck is using the inspector
+	detectsDeadlocks bool       // deadlock detection is on (Options.Deadlocks)
+	inspector        *inspector // lists the program's goroutines; nil if that is not possible
+	inspecting       bool
+	finding          *Finding
+	limit            time.Time // in real time; zero for none
+	quitSent         bool      // SIGQUIT was sent
+	checkingLeaks    bool      // leakCheck is using the inspector
 }
 
 // grace is the real time that a program gets to list its goroutines before it is ended by force.
 const grace = 5 * time.Second
 
-// find records a Finding of the given kind for the current test, with the stacks of the goroutines in all.
-func (h *hangs) find(kind FindingKind, all goroutines) {
+// recordFinding records a Finding of the given kind for the current test, with the stacks of the goroutines in all.
+func (h *hangDetector) recordFinding(kind FindingKind, all goroutines) {
 	h.finding = &Finding{Kind: kind, Test: h.tests.current, Goroutines: all.String()}
 }
 
 // abort begins to end the run with a finding. It lists the goroutines and then kills the program, or calls quit if they
 // cannot be listed.
-func (h *hangs) abort(kind FindingKind) {
-	h.find(kind, nil)
+func (h *hangDetector) abort(kind FindingKind) {
+	h.recordFinding(kind, nil)
 	h.limit = time.Now().Add(grace)
 	if h.inspector == nil || h.inspecting || h.checkingLeaks {
 		h.quit()
 		return
 	}
 	h.inspect(false, func(all goroutines) {
-		h.find(kind, all)
+		h.recordFinding(kind, all)
 		h.kill()
 	})
-	if t := h.queue.holder; t != nil && t.idles() {
-		h.sysmon.interrupt(t) // it may spin
+	if t := h.queue.current; t != nil && t.preemptible() {
+		h.sysmon.preempt(t) // it may spin
 	}
 }
 
 // quit sends a Go program SIGQUIT, so that it prints its goroutines and exits. It kills the program instead if that is
 // not a Go program, or has already been sent SIGQUIT.
-func (h *hangs) quit() {
+func (h *hangDetector) quit() {
 	if h.quitSent || !h.procs.root.isGo {
 		h.kill()
 		return
 	}
 	h.quitSent, h.limit = true, time.Now().Add(grace)
 	_ = syscall.Kill(h.procs.root.id, syscall.SIGQUIT)
-	h.lifecycle.signalled()
+	h.lifecycle.applySignals()
 }
 
-func (h *hangs) kill() {
+func (h *hangDetector) kill() {
 	_ = syscall.Kill(h.procs.root.id, syscall.SIGKILL)
-	h.lifecycle.signalled()
+	h.lifecycle.applySignals()
 }
 
 // enforceLimit ends the run once Options.Limit has passed, and escalates if the program does not end within grace. It
 // is called between any two scheduler events.
-func (h *hangs) enforceLimit() {
+func (h *hangDetector) enforceLimit() {
 	switch {
 	case h.limit.IsZero() || time.Now().Before(h.limit):
 	case h.finding == nil:
@@ -94,14 +94,14 @@ func (h *hangs) enforceLimit() {
 
 // checkDeadlock is called when no thread can run and none has a deadline. Once the program has been idle for a while
 // and nothing outside can wake it, checkDeadlock ends the run with a Deadlock and returns true.
-func (h *hangs) checkDeadlock() bool {
+func (h *hangDetector) checkDeadlock() bool {
 	const retransmission = 1500 * time.Millisecond // TCP may still deliver something, by the real clock
 	i := h.idle
-	if !h.detects || h.finding != nil || i.began.IsZero() || i.moves != h.progress.moves || i.nap < longestNap {
+	if !h.detectsDeadlocks || h.finding != nil || i.realStart.IsZero() || i.resumes != h.progress.resumes || i.nap < longestNap {
 		return false
 	}
-	connected := slices.ContainsFunc(h.procs.processes, func(p *process) bool { return p.isConnected() })
-	if connected && time.Since(i.began) < retransmission || h.mayBeWoken() {
+	connected := slices.ContainsFunc(h.procs.all, func(p *process) bool { return p.isConnected() })
+	if connected && time.Since(i.realStart) < retransmission || h.mayBeWoken() {
 		return false
 	}
 	h.abort(Deadlock)
@@ -110,9 +110,9 @@ func (h *hangs) checkDeadlock() bool {
 
 // mayBeStuck reports whether the current test has run for so long that it should be checked for a deadlock. It goes by
 // system calls and virtual time, not real time, so the checks are deterministic.
-func (h *hangs) mayBeStuck() bool {
+func (h *hangDetector) mayBeStuck() bool {
 	const fewCalls, manyCalls = 1 << 11, 1 << 15
-	if !h.detects || h.inspector == nil || h.inspector.pending == 0 || h.inspecting || h.finding != nil ||
+	if !h.detectsDeadlocks || h.inspector == nil || h.inspector.pending == 0 || h.inspecting || h.finding != nil ||
 		h.tests.current == "" {
 		return false
 	}
@@ -122,14 +122,14 @@ func (h *hangs) mayBeStuck() bool {
 
 // checkStuck is called before the scheduler picks the next thread. If mayBeStuck says so, it runs Go's leak detection,
 // and ends the run with a Deadlock if a test's goroutine can never wake.
-func (h *hangs) checkStuck() {
+func (h *hangDetector) checkStuck() {
 	if !h.mayBeStuck() {
 		return
 	}
 	h.tests.stuckChecks++
 	h.inspect(true, func(all goroutines) {
 		if len(all.where(goroutine.leaked).where(goroutine.runsTest)) > 0 {
-			h.find(Deadlock, all)
+			h.recordFinding(Deadlock, all)
 			h.kill()
 		}
 	})
@@ -138,7 +138,7 @@ func (h *hangs) checkStuck() {
 // mayBeWoken reports whether an event outside the run could end some thread's wait, in which case the run is not
 // deadlocked. Signals and incoming connections count as such events, except while a test is running, since tests are
 // assumed not to wait for them.
-func (h *hangs) mayBeWoken() bool {
+func (h *hangDetector) mayBeWoken() bool {
 	if h.external.followsRealTime() {
 		return true
 	}
@@ -146,8 +146,8 @@ func (h *hangs) mayBeWoken() bool {
 		return true
 	}
 	for _, t := range slices.Concat(h.queue.blockedInCall, h.queue.waiting) {
-		fds, known := t.awaited()
-		if !known || slices.ContainsFunc(fds, func(fd uint64) bool { return h.external.leadsOutside(t.of.descriptor(fd)) }) {
+		fds, known := t.awaitedDescriptors()
+		if !known || slices.ContainsFunc(fds, func(fd uint64) bool { return h.external.leadsOutside(t.proc.descriptor(fd)) }) {
 			return true
 		}
 	}
@@ -156,7 +156,7 @@ func (h *hangs) mayBeWoken() bool {
 
 // awaitsSignals reports whether the root process may be waiting for a signal. For a Go program, it checks whether a
 // thread has os/signal.signal_recv on its stack. For any other program it returns true.
-func (h *hangs) awaitsSignals() bool {
+func (h *hangDetector) awaitsSignals() bool {
 	const deepest = 8
 	p := h.procs.root
 	table := p.functions()
@@ -164,8 +164,8 @@ func (h *hangs) awaitsSignals() bool {
 		return true
 	}
 	for _, t := range p.threads {
-		for frame, depth := t.regs.Rbp, 0; frame != 0 && depth < deepest; frame, depth = p.pointer(frame), depth+1 {
-			if table.nameAt(p.pointer(frame+8)) == "os/signal.signal_recv" {
+		for frame, depth := t.regs.Rbp, 0; frame != 0 && depth < deepest; frame, depth = p.word(frame), depth+1 {
+			if table.nameAt(p.word(frame+8)) == "os/signal.signal_recv" {
 				return true
 			}
 		}

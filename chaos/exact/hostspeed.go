@@ -12,14 +12,14 @@ import (
 const (
 	// referenceLap is the CPU time of a lap of timeLap's loop on a fast processor.
 	referenceLap = 12 * time.Nanosecond
-	// mostSlowdown bounds the effect of a wrong measurement, as in a tracer that is built with the race detector.
-	mostSlowdown = 5
+	// maxHostSlowdown bounds the effect of a wrong measurement, as in a tracer that is built with the race detector.
+	maxHostSlowdown = 5
 )
 
 // hostSlowdown returns how many times longer a typical worker takes on this host than on a fast one. It scales only the
 // limits that end in a warning, so a run without one does not depend on it.
 var hostSlowdown = sync.OnceValue(func() float64 {
-	return min(max(float64(timeLap())/float64(referenceLap), 1), mostSlowdown)
+	return min(max(float64(timeLap())/float64(referenceLap), 1), maxHostSlowdown)
 })
 
 // timeLap returns the CPU time of one lap of a loop that updates a map under a lock.
@@ -29,17 +29,17 @@ func timeLap() time.Duration {
 
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	self := &thread{id: syscall.Gettid(), of: &process{id: syscall.Getpid()}}
+	self := &thread{id: syscall.Gettid(), proc: &process{id: syscall.Getpid()}}
 
 	var mu sync.Mutex
 	counts := map[int]int{}
-	before := self.spent()
+	before := self.cpuTime()
 	for i := range laps {
 		mu.Lock()
 		counts[i%100]++
 		mu.Unlock()
 	}
-	return (self.spent() - before) / laps
+	return (self.cpuTime() - before) / laps
 }
 
 // exceeds reports whether spent, a CPU time on this host, has reached a limit that is meant for a fast one. Most runs

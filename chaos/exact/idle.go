@@ -7,47 +7,47 @@ import (
 	"time"
 )
 
-// idle tracks a period in which only an external event can wake the program. The clock then follows real time.
-type idle struct {
-	moves uint64    // scheduler.moves when the period began
-	began time.Time // real time at which the period began; zero for none
-	from  uint64    // virtual time at which the period began
-	nap   time.Duration
+// idlePeriod tracks a period in which only an external event can wake the program. The clock then follows real time.
+type idlePeriod struct {
+	resumes      uint64    // scheduler.moves when the period began
+	realStart    time.Time // real time at which the period began; zero for none
+	virtualStart uint64    // virtual time at which the period began
+	nap          time.Duration
 }
 
 const warnWaiting = "it waited for something outside, as another program, host, or its input"
 
 const longestNap = 5 * time.Millisecond
 
-// rest sleeps briefly in real time while the program waits for an external event, and advances the virtual clock by as
+// sleepInRealTime sleeps briefly in real time while the program waits for an external event, and advances the virtual clock by as
 // much. first is the waiting thread with the earliest deadline, or nil; rest does not sleep past that deadline, and
 // wakes the thread when it is reached.
-func (sc *scheduler) rest(first *thread) {
+func (sc *scheduler) sleepInRealTime(first *thread) {
 	i := sc.idle
-	if i.began.IsZero() || i.moves != sc.progress.moves {
-		i.began, i.from, i.nap = time.Now(), sc.clock.now(), 10*time.Microsecond
+	if i.realStart.IsZero() || i.resumes != sc.progress.resumes {
+		i.realStart, i.virtualStart, i.nap = time.Now(), sc.clock.now(), 10*time.Microsecond
 	}
 	nap := i.nap
 	if first != nil { // not past its deadline
-		nap = min(nap, time.Duration(first.until-min(first.until, sc.clock.now())))
+		nap = min(nap, time.Duration(first.deadline-min(first.deadline, sc.clock.now())))
 	}
 	time.Sleep(nap)
 	i.nap = min(2*i.nap, longestNap)
-	sc.clock.reach(i.from + uint64(time.Since(i.began)))
-	i.moves = sc.progress.moves
-	if first != nil && first.until <= sc.clock.now() {
-		sc.queue.expired(first)
+	sc.clock.advanceTo(i.virtualStart + uint64(time.Since(i.realStart)))
+	i.resumes = sc.progress.resumes
+	if first != nil && first.deadline <= sc.clock.now() {
+		sc.queue.timeOut(first)
 		return
 	}
 	if i.nap == longestNap {
 		sc.wakeForSignals()
 	}
-	if i.nap == longestNap && (first != nil || !sc.hang.detects || sc.hang.mayBeWoken()) {
+	if i.nap == longestNap && (first != nil || !sc.hangs.detectsDeadlocks || sc.hangs.mayBeWoken()) {
 		sc.warnings.add(warnWaiting)
 	}
 	for _, t := range sc.queue.waiting {
-		if t.polls {
-			t.seen = sc.progress.moves - 1 // make it poll again
+		if t.polling {
+			t.polledAt = sc.progress.resumes - 1 // make it poll again
 		}
 	}
 }
@@ -56,19 +56,19 @@ func (sc *scheduler) rest(first *thread) {
 func (sc *scheduler) wakeForSignals() {
 	root := sc.procs.root.threads[0]
 	if sc.mode.untraced {
-		if n := sc.light.hears(0); n != nil {
-			sc.light.stranger(n)
+		if n := sc.light.receive(0); n != nil {
+			sc.light.handleUnknownThread(n)
 		}
 		if id := sc.procs.root.id; readSignals(id, id).shared != 0 {
-			_ = slices.ContainsFunc(slices.Clone(sc.queue.waiting), sc.signals.rouse)
+			_ = slices.ContainsFunc(slices.Clone(sc.queue.waiting), sc.signals.interruptWait)
 		}
 		return
 	}
 	if !slices.Contains(sc.queue.blockedInCall, root) { // settle handles blocked threads, and needs their stops
-		if _, _, err := stopped(oneThread, root.id, withoutWaiting); err != nil {
-			sc.lifecycle.ended(root)
+		if _, _, err := waitForStop(oneThread, root.id, withoutWaiting); err != nil {
+			sc.lifecycle.threadExited(root)
 			return
 		}
 	}
-	sc.lifecycle.signalled()
+	sc.lifecycle.applySignals()
 }

@@ -15,10 +15,10 @@ import (
 
 // image is a loaded program that has not started yet. Its methods remove what would differ between runs.
 type image struct {
-	in     *injection
-	random uint64 // address of the AT_RANDOM bytes
-	vdso   uint64
-	start  uint64 // the program's entry point, not the dynamic linker's
+	in         *injection
+	random     uint64 // address of the AT_RANDOM bytes
+	vdso       uint64
+	entryPoint uint64 // the program's entry point, not the dynamic linker's
 }
 
 func newImage(id int) (*image, error) {
@@ -79,7 +79,7 @@ func (m *image) attachPage(c *clock) error {
 		return nil
 	}
 	path := fmt.Sprintf("/proc/%d/fd/%d\x00", os.Getpid(), c.fd)
-	at := (m.in.before.Rsp - 4096) &^ 15 // below the stack
+	at := (m.in.savedRegs.Rsp - 4096) &^ 15 // below the stack
 	if err := poke(m.in.id, at, []byte(path)); err != nil {
 		return err
 	}

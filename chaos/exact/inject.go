@@ -10,25 +10,25 @@ import (
 
 // injection executes system calls in a program that has not started yet.
 type injection struct {
-	id      int
-	before  syscall.PtraceRegs
-	code    [8]byte
-	signals []syscall.Signal
+	id        int
+	savedRegs syscall.PtraceRegs
+	code      [8]byte
+	signals   []syscall.Signal
 }
 
 func inject(id int) (*injection, error) {
 	in := &injection{id: id}
-	if err := syscall.PtraceGetRegs(id, &in.before); err != nil {
+	if err := syscall.PtraceGetRegs(id, &in.savedRegs); err != nil {
 		return nil, fmt.Errorf("read the registers: %w", err)
 	}
-	if _, err := syscall.PtracePeekData(id, uintptr(in.before.Rip), in.code[:]); err != nil {
+	if _, err := syscall.PtracePeekData(id, uintptr(in.savedRegs.Rip), in.code[:]); err != nil {
 		return nil, fmt.Errorf("read the first instruction: %w", err)
 	}
-	return in, poke(id, in.before.Rip, append([]byte{0x0f, 0x05}, in.code[2:]...)) // syscall
+	return in, poke(id, in.savedRegs.Rip, append([]byte{0x0f, 0x05}, in.code[2:]...)) // syscall
 }
 
 func (in *injection) call(nr uint64, args ...uint64) (uint64, error) {
-	r := in.before
+	r := in.savedRegs
 	r.Rax, r.Orig_rax = nr, ^uint64(0)
 	for i, to := range []*uint64{&r.Rdi, &r.Rsi, &r.Rdx, &r.R10, &r.R8, &r.R9} {
 		if i < len(args) {
@@ -58,7 +58,7 @@ func (in *injection) step() error {
 		if err := syscall.PtraceSingleStep(in.id); err != nil {
 			return err
 		}
-		switch _, status, err := stopped(oneThread, in.id, 0); {
+		switch _, status, err := waitForStop(oneThread, in.id, 0); {
 		case err != nil || status == int(syscall.SIGTRAP):
 			return err
 		case status == int(syscall.SIGSEGV) || status == int(syscall.SIGILL):
@@ -69,13 +69,13 @@ func (in *injection) step() error {
 	}
 }
 
-// done restores the program's original code and registers.
-func (in *injection) done() error {
+// restore restores the program's original code and registers.
+func (in *injection) restore() error {
 	for _, s := range in.signals {
 		_ = syscall.Kill(in.id, s)
 	}
-	in.before.Orig_rax = ^uint64(0)
-	return errors.Join(poke(in.id, in.before.Rip, in.code[:]), syscall.PtraceSetRegs(in.id, &in.before))
+	in.savedRegs.Orig_rax = ^uint64(0)
+	return errors.Join(poke(in.id, in.savedRegs.Rip, in.code[:]), syscall.PtraceSetRegs(in.id, &in.savedRegs))
 }
 
 // poke writes to the program's memory, even if it is read-only.

@@ -42,14 +42,14 @@ func newInspector(p *process) *inspector {
 		return nil
 	}
 	if collect, ok := table.named("runtime.GC"); ok {
-		in.collect, in.pending = collect, table.leakSwitch()
+		in.collect, in.pending = collect, table.leakFlag()
 	}
 	return in
 }
 
-// leakSwitch returns the address of the runtime's flag work.goroutineLeak.pending, which requests leak detection, or 0
+// leakFlag returns the address of the runtime's flag work.goroutineLeak.pending, which requests leak detection, or 0
 // if there is none. It finds the flag in the code of gcStart, which loads it and then sets the byte after it.
-func (fs *functions) leakSwitch() uint64 {
+func (fs *functions) leakFlag() uint64 {
 	_, detects := fs.named("runtime.findGoroutineLeaks")
 	start, found := fs.named("runtime.gcStart")
 	if !detects || !found {
@@ -72,7 +72,7 @@ func (fs *functions) leakSwitch() uint64 {
 func (in *inspector) list(t *thread, site instruction, then func(*thread, goroutines)) {
 	t.callInstead(site, in.stack, [4]uint64{stacksBuffer, stacksSize, stacksSize, 1}, func(t *thread) {
 		text := make([]byte, min(t.regs.Rax, stacksSize))
-		_ = readMemory(t.of.id, stacksBuffer, text) // fails only if the process was killed
+		_ = readMemory(t.proc.id, stacksBuffer, text) // fails only if the process was killed
 		then(t, parseGoroutines(string(text)))
 	})
 }
@@ -80,9 +80,9 @@ func (in *inspector) list(t *thread, site instruction, then func(*thread, gorout
 // listLeaks is like list, but first runs a garbage collection with leak detection, so that leaked goroutines are marked
 // in the list.
 func (in *inspector) listLeaks(t *thread, site instruction, then func(*thread, goroutines)) {
-	_ = writeMemory(t.of.id, in.pending, []byte{1})
+	_ = writeMemory(t.proc.id, in.pending, []byte{1})
 	t.callInstead(site, in.collect, [4]uint64{}, func(t *thread) {
-		if byte(t.of.pointer(in.pending)) != 0 { // that cycle had begun before
+		if byte(t.proc.word(in.pending)) != 0 { // that cycle had begun before
 			in.listLeaks(t, site, then)
 			return
 		}
@@ -93,7 +93,7 @@ func (in *inspector) listLeaks(t *thread, site instruction, then func(*thread, g
 // inspect arranges for the goroutines of the root process to be listed, whatever they are doing, and passed to the
 // callback. With leaks, it runs leak detection first. The listing must run on a goroutine, so inspect makes sysmon wake
 // the runtime's goroutine for periodic garbage collections, and uses that.
-func (h *hangs) inspect(leaks bool, then func(goroutines)) {
+func (h *hangDetector) inspect(leaks bool, then func(goroutines)) {
 	in, p := h.inspector, h.procs.root
 	list := in.list
 	if leaks {
@@ -110,20 +110,20 @@ func (h *hangs) inspect(leaks bool, then func(goroutines)) {
 	})
 }
 
-// wakeMonitor lets Go's sysmon thread run if inspect is waiting for it. While the program is idle, sysmon sleeps for up
+// wakeSysmon lets Go's sysmon thread run if inspect is waiting for it. While the program is idle, sysmon sleeps for up
 // to a minute, so the clock is advanced that far, and set back as soon as sysmon has woken.
-func (h *hangs) wakeMonitor() {
+func (h *hangDetector) wakeSysmon() {
 	const longestSleep = 61 * time.Second
 	p, in := h.procs.root, h.inspector
-	if !h.inspecting || p.hooks[in.trigger.at] == nil || !p.monitor.dozes {
+	if !h.inspecting || p.hooks[in.trigger.at] == nil || !p.sysmon.parked {
 		return
 	}
-	if p.monitor.thread.futex == 0 {
-		h.sysmon.watch(p, 1, 0, true)
+	if p.sysmon.thread.futex == 0 {
+		h.sysmon.run(p, 1, 0, true)
 		return
 	}
-	p.hookOnce(in.sleep.next, func(*thread) { h.sysmon.rewind(&p.monitor) })
-	h.sysmon.watch(p, 1, longestSleep, true)
+	p.hookOnce(in.sleep.next, func(*thread) { h.sysmon.rewind(&p.sysmon) })
+	h.sysmon.run(p, 1, longestSleep, true)
 }
 
 // goroutine is an entry in the output of runtime.Stack.

@@ -15,12 +15,12 @@ type journal struct {
 
 func (j *journal) call(t *thread) {
 	if j.to != nil {
-		fmt.Fprintf(j.to, "%d thread %d call %d %x %x %x %x\n", j.clock.now()-began, t.number, t.call(), t.argument(0), t.argument(1), t.argument(2), t.argument(3))
+		fmt.Fprintf(j.to, "%d thread %d call %d %x %x %x %x\n", j.clock.now()-epoch, t.number, t.call(), t.argument(0), t.argument(1), t.argument(2), t.argument(3))
 	}
 }
 
 func (j *journal) event(t *thread, what string, n int) {
 	if j.to != nil {
-		fmt.Fprintf(j.to, "%d thread %d %s %d\n", j.clock.now()-began, t.number, what, n)
+		fmt.Fprintf(j.to, "%d thread %d %s %d\n", j.clock.now()-epoch, t.number, what, n)
 	}
 }

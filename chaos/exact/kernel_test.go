@@ -125,7 +125,7 @@ func selects() {
 func sigtimedwait(timeout time.Duration) error {
 	const setSize = 8
 	writeMemory(os.Getpid(), scratchArea, timespec(uint64(timeout)))
-	_, _, e := syscall.Syscall6(syscall.SYS_RT_SIGTIMEDWAIT, zeroSpan, 0, scratchArea, setSize, 0, 0)
+	_, _, e := syscall.Syscall6(syscall.SYS_RT_SIGTIMEDWAIT, zeroTimespec, 0, scratchArea, setSize, 0, 0)
 	return e
 }
 

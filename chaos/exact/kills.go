@@ -37,8 +37,8 @@ type signalSet uint64
 
 func (s signalSet) has(signal syscall.Signal) bool { return s&(1<<(signal-1)) != 0 }
 
-// harmless are the signals that do nothing without a handler.
-const harmless signalSet = 1<<(syscall.SIGCHLD-1) | 1<<(syscall.SIGCONT-1) |
+// ignoredByDefault are the signals that do nothing without a handler.
+const ignoredByDefault signalSet = 1<<(syscall.SIGCHLD-1) | 1<<(syscall.SIGCONT-1) |
 	1<<(syscall.SIGURG-1) | 1<<(syscall.SIGWINCH-1)
 
 // signalState holds a thread's signal sets from /proc: pending for the thread (own), pending for its process (shared),
@@ -56,16 +56,16 @@ func readSignals(process, thread int) (s signalState) {
 
 // interrupts reports whether a pending signal would interrupt a wait of the thread.
 func (s signalState) interrupts() bool {
-	return (s.own|s.shared)&^s.blocked&^s.ignored&(s.caught|^harmless) != 0
+	return (s.own|s.shared)&^s.blocked&^s.ignored&(s.caught|^ignoredByDefault) != 0
 }
 
-// pause sets whether the threads of p are kept from running, as between SIGSTOP and SIGCONT.
-func (sg *signals) pause(p *process, paused bool) {
+// setPaused sets whether the threads of p are kept from running, as between SIGSTOP and SIGCONT.
+func (sg *signals) setPaused(p *process, paused bool) {
 	p.paused = paused
 	switch {
 	case !paused:
 		sg.queue.ready, p.parked = append(sg.queue.ready, p.parked...), nil
-	case sg.queue.holder != nil && sg.queue.holder.of == p:
+	case sg.queue.current != nil && sg.queue.current.proc == p:
 		sg.queue.yield()
 	}
 }
@@ -73,29 +73,29 @@ func (sg *signals) pause(p *process, paused bool) {
 // deliver wakes a waiting thread of p that can take a pending signal. It does nothing if such a thread is already
 // runnable, or is blocked in a real system call, which the kernel interrupts itself.
 func (sg *signals) deliver(p *process) {
-	takes := func(t *thread) bool { return t.of == p && readSignals(p.id, t.id).interrupts() }
-	if sg.queue.holder != nil && takes(sg.queue.holder) || slices.ContainsFunc(sg.queue.ready, takes) {
+	takes := func(t *thread) bool { return t.proc == p && readSignals(p.id, t.id).interrupts() }
+	if sg.queue.current != nil && takes(sg.queue.current) || slices.ContainsFunc(sg.queue.ready, takes) {
 		return
 	}
 	if slices.ContainsFunc(sg.queue.blockedInCall, takes) {
 		return
 	}
 	for _, t := range p.threads {
-		if t != p.monitor.thread && takes(t) && sg.rouse(t) {
+		if t != p.sysmon.thread && takes(t) && sg.interruptWait(t) {
 			return
 		}
 	}
 }
 
-// rouse interrupts a thread's emulated wait with EINTR, so that it can take a pending signal. It reports whether the
+// interruptWait interrupts a thread's emulated wait with EINTR, so that it can take a pending signal. It reports whether the
 // thread was in such a wait.
-func (sg *signals) rouse(t *thread) bool {
-	m := &t.of.monitor
-	waits := !t.held && !t.resting && slices.Contains(sg.queue.waiting, t) || m.thread == t && m.dozes
+func (sg *signals) interruptWait(t *thread) bool {
+	m := &t.proc.sysmon
+	waits := !t.held && !t.awaitsTest && slices.Contains(sg.queue.waiting, t) || m.thread == t && m.parked
 	if waits {
 		reportRemainder(t, sg.clock.now())
 		t.fail(syscall.EINTR)
-		sg.queue.woken(t)
+		sg.queue.wake(t)
 	}
 	return waits
 }
@@ -103,7 +103,7 @@ func (sg *signals) rouse(t *thread) bool {
 // reportRemainder writes the remaining time to the program's memory when a wait ends early, for the system calls that
 // return it: nanosleep, clock_nanosleep and select.
 func reportRemainder(t *thread, now uint64) {
-	left := min(t.until-1, never) - min(t.until-1, now) // until is 0 for an endless wait
+	left := min(t.deadline-1, never) - min(t.deadline-1, now) // until is 0 for an endless wait
 	var at uint64
 	switch {
 	case t.call() == syscall.SYS_NANOSLEEP:
@@ -114,6 +114,6 @@ func reportRemainder(t *thread, now uint64) {
 		at, left = t.argument(4), left/1e9*1e9+left%1e9/1e3 // microseconds
 	}
 	if at != 0 {
-		_ = writeMemory(t.of.id, at, timespec(left))
+		_ = writeMemory(t.proc.id, at, timespec(left))
 	}
 }

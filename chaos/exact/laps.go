@@ -22,22 +22,22 @@ import (
 // Real time decides only when to give up counting, and that raises a warning.
 
 const (
-	instructionCosts, atomicCosts = 115, 2300 // assumed time of an ordinary and of an atomic instruction, in ps
-	// counterCosts is an upper bound on the picoseconds that counting adds to a lap. A loop with cheaper laps is not
+	instructionCost, atomicCost = 115, 2300 // assumed time of an ordinary and of an atomic instruction, in ps
+	// counterCost is an upper bound on the picoseconds that counting adds to a lap. A loop with cheaper laps is not
 	// counted, as that would slow it too much.
-	counterCosts = 2000
+	counterCost = 2000
 
-	firstBatch = 65521 // laps from a system call to the first trap; a prime, so that the probe meets a typical lap
-	mostTurns  = 64    // most preemptions of counted loops in one test
-	turnTakes  = slice / 2
-	// countsFor limits counting when a timer expires within nearTimer: counting starts only if that timer also expires
+	firstBatch  = 65521 // laps from a system call to the first trap; a prime, so that the probe meets a typical lap
+	maxTurns    = 64    // most preemptions of counted loops in one test
+	turnAdvance = timeSlice / 2
+	// countingHorizon limits counting when a timer expires within nearTimer: counting starts only if that timer also expires
 	// within countsFor of virtual time. countsFor is less than the time by which mostTurns turns advance the clock.
-	countsFor = 250 * time.Millisecond
+	countingHorizon = 250 * time.Millisecond
 
 	// Counting is given up if it takes longer than slowest * work, or if the turns of a test take turnsLimit of CPU
 	// time. Both are meant to catch heavy laps, so they grow on a slow host (hostspeed.go).
-	slowest    = 4
-	turnsLimit = 2 * time.Second
+	maxLapSlowdown = 4
+	turnsLimit     = 2 * time.Second
 )
 
 // laps is the scheduler's state for counting the iterations (laps) of flag loops. A streak is the laps that have run
@@ -56,19 +56,19 @@ type laps struct {
 func picoseconds(n uint64) time.Duration { return time.Duration(n / 1000) }
 
 // hitCounter handles a thread that hit an int3 instruction, and reports whether that was the trap of a lap counter.
-func (s *spinner) hitCounter(t *thread) bool {
-	cs, l := &t.of.breakpoints.counters, &s.laps
+func (s *spinDetector) hitCounter(t *thread) bool {
+	cs, l := &t.proc.breakpoints.counters, &s.laps
 	if len(cs.all) == 0 || syscall.PtraceGetRegs(t.id, &t.regs) != nil || !cs.contains(t.regs.Rip-1) {
 		return false
 	}
 	c := cs.all[(t.regs.Rip-1-cs.area)/counterSize]
-	t.regs.Rip, t.changed, s.progress.stepped = c.at, true, true
+	t.regs.Rip, t.regsDirty, s.progress.invisibleStop = c.at, true, true
 	if l.calls != s.progress.calls {
 		l.calls, l.done, l.batch = s.progress.calls, 0, firstBatch
 	}
 	l.done, l.batch, l.cost = l.done+uint64(l.batch), firstBatch, 0
 	s.clock.setLaps(l.batch)
-	near, due := s.workDue()
+	near, due := s.workLimit()
 	if c.traps++; due == 0 {
 		c.remove(t)
 		return true
@@ -78,7 +78,7 @@ func (s *spinner) hitCounter(t *thread) bool {
 	}
 	work := picoseconds(l.done * c.cost)
 	switch {
-	case c.cost < counterCosts:
+	case c.cost < counterCost:
 		c.remove(t)
 	case work < due: // batches grow, so that the watchdog has its turn between traps
 		l.batch, l.cost = uint32(min(uint64(due-work)*1000/c.cost+1, 8*l.done, math.MaxUint32)), c.cost
@@ -92,23 +92,23 @@ func (s *spinner) hitCounter(t *thread) bool {
 	return true
 }
 
-// workDue returns the amount of work (estimated CPU time) after which a flag loop that makes no system call is
+// workLimit returns the amount of work (estimated CPU time) after which a flag loop that makes no system call is
 // preempted, or 0 if the loop is left to the watchdog. near reports whether a timer expires within nearTimer.
-func (s *spinner) workDue() (near bool, due time.Duration) {
+func (s *spinDetector) workLimit() (near bool, due time.Duration) {
 	l, now, next := &s.laps, s.clock.now(), uint64(never)
-	for _, p := range s.procs.processes {
+	for _, p := range s.procs.all {
 		next = min(next, p.nextTimer())
 	}
-	if first := s.queue.first(); first != nil {
-		next = min(next, first.until)
+	if first := s.queue.earliest(); first != nil {
+		next = min(next, first.deadline)
 	}
 	near = next < now+uint64(nearTimer)
 	switch {
-	case s.timed || l.turns >= mostTurns:
+	case s.inexact || l.turns >= maxTurns:
 		return near, 0
 	case l.advances || !near && l.turns > 0:
-		return near, slice
-	case near && next > now+uint64(countsFor):
+		return near, timeSlice
+	case near && next > now+uint64(countingHorizon):
 		return near, 0
 	}
 	return near, timerTimeout
@@ -117,22 +117,22 @@ func (s *spinner) workDue() (near bool, due time.Duration) {
 // probeLaps single-steps a few laps of c's loop to estimate the time of one, and lowers c.cost to that estimate. If the
 // loop changes no state, c.cost becomes 0, so that the counter is removed: the watchdog preempts such a loop
 // deterministically, and much sooner. probeLaps returns false if another event interrupted the stepping.
-func (s *spinner) probeLaps(t *thread, c *counter) bool {
+func (s *spinDetector) probeLaps(t *thread, c *counter) bool {
 	_ = syscall.PtraceSetRegs(t.id, &t.regs)
-	code, _, repeats, ok := s.stepper.record(t)
+	code, _, repeats, ok := s.stepper.recordLoop(t)
 	if repeats {
 		var changes bool
-		if changes, ok = s.stepper.checkLap(t, len(code)); !changes {
+		if changes, ok = s.stepper.lapChangesMemory(t, len(code)); !changes {
 			c.cost = 0
 			return ok
 		}
 		code = append(code, c.at)
 	}
 	// A thread that is left inside the counting code would overwrite the lap count that is set next.
-	if !ok || !s.stepper.stride(t, 0) {
+	if !ok || !s.stepper.stepN(t, 0) {
 		return false
 	}
-	if cost := t.of.lapCost(code); c.cost == 0 || cost != 0 && cost < c.cost {
+	if cost := t.proc.lapCost(code); c.cost == 0 || cost != 0 && cost < c.cost {
 		c.cost = cost
 	}
 	return true
@@ -152,9 +152,9 @@ func (p *process) lapCost(code []uint64) uint64 {
 		switch {
 		case p.breakpoints.counters.contains(at):
 		case p.instructionAt(at).atomic():
-			atomic += atomicCosts
+			atomic += atomicCost
 		default:
-			plain += instructionCosts
+			plain += instructionCost
 		}
 	}
 	switch {
@@ -170,32 +170,32 @@ func (p *process) lapCost(code []uint64) uint64 {
 // near says whether a timer expires soon. Once near has been true, each later turn advances the virtual clock by
 // turnTakes. Earlier turns do not: with no timer near, the loop is expected to end by itself, or when a runnable
 // goroutine sets the flag.
-func (s *spinner) endTurn(t *thread, near bool) {
+func (s *spinDetector) endTurn(t *thread, near bool) {
 	l := &s.laps
 	if l.advances {
-		s.clock.pass(uint64(turnTakes - time.Millisecond)) // turnOver adds the rest
-		if s.thread == t && s.began != 0 {
-			l.spent += t.spent() - s.began
+		s.clock.advance(uint64(turnAdvance - time.Millisecond)) // turnOver adds the rest
+		if s.thread == t && s.firstStopCPU != 0 {
+			l.spent += t.cpuTime() - s.firstStopCPU
 		}
 	}
 	l.done, l.turns, l.advances = 0, l.turns+1, l.advances || near
-	if l.advances && l.turns >= mostTurns || exceeds(l.spent, turnsLimit) {
+	if l.advances && l.turns >= maxTurns || exceeds(l.spent, turnsLimit) {
 		s.warnings.add(warnComputed)
-		s.timed = true
+		s.inexact = true
 	}
-	s.forget()
-	s.turns, s.progress.stepped = 0, false
-	s.turnOver(t)
+	s.reset()
+	s.preemptions, s.progress.invisibleStop = 0, false
+	s.preempt(t)
 }
 
 // discountLaps returns computed, a thread's CPU time, minus the estimated overhead of counting loop iterations (laps).
 // awaited reports whether the laps are running fast enough for the watchdog to wait for the counter's trap instead of
 // preempting the thread itself.
-func (s *spinner) discountLaps(computed time.Duration) (own time.Duration, awaited bool) {
+func (s *spinDetector) discountLaps(computed time.Duration) (own time.Duration, awaited bool) {
 	l := &s.laps
-	if l.calls != s.progress.calls || l.cost == 0 || s.timed {
+	if l.calls != s.progress.calls || l.cost == 0 || s.inexact {
 		return computed, false
 	}
 	done := l.done + uint64(l.batch-s.clock.laps())
-	return computed - picoseconds(done*counterCosts), !exceeds(computed, slowest*picoseconds(done*l.cost))
+	return computed - picoseconds(done*counterCost), !exceeds(computed, maxLapSlowdown*picoseconds(done*l.cost))
 }

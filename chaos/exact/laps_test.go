@@ -246,7 +246,7 @@ func TestWorkersRepeat(t *testing.T) {
 	longtest.Require(t, "each run computes for a second")
 	t.Parallel()
 	r := repeats(t, Options{}, append([]string{"workers", "2ms"}, slices.Sorted(maps.Keys(workers))...)...)
-	if stops := r.scheduler.progress.turns.Load(); stops > 10_000 {
+	if stops := r.scheduler.progress.waits.Load(); stops > 10_000 {
 		t.Errorf("%d stops", stops)
 	}
 	repeats(t, Options{Seed: 3, Orders: true}, "workers", "10ms", "atomic type")

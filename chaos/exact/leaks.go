@@ -27,14 +27,14 @@ const windDownCalls = 2000
 // forever, but not on a mutex.
 const lockWait = time.Minute
 
-// handovers are the functions through which package sync wakes a goroutine that waits for a lock.
-var handovers = []string{"internal/sync.runtime_Semrelease", "sync.runtime_Semrelease"}
+// semreleaseFuncs are the functions through which package sync wakes a goroutine that waits for a lock.
+var semreleaseFuncs = []string{"internal/sync.runtime_Semrelease", "sync.runtime_Semrelease"}
 
 // leakCheck implements Options.Leaks: it fails a test binary whose goroutines are blocked for good after its last test.
 type leakCheck struct {
 	progress *progress
-	tests    *tests
-	hang     *hangs
+	tests    *testSeeder
+	hang     *hangDetector
 
 	wanted, done bool
 
@@ -89,9 +89,9 @@ func (l *leakCheck) judgeLeaks(t *thread, all goroutines) {
 		l.endLeakCheck(t, leaked)
 		return
 	}
-	for _, name := range handovers {
-		if f, found := t.of.functions().named(name); found {
-			t.of.hookOnce(f.entry, func(*thread) { waiters = nil })
+	for _, name := range semreleaseFuncs {
+		if f, found := t.proc.functions().named(name); found {
+			t.proc.hookOnce(f.entry, func(*thread) { waiters = nil })
 		}
 	}
 	t.callInstead(l.site, l.sleep, [4]uint64{uint64(lockWait)}, func(t *thread) {
@@ -109,7 +109,7 @@ func (l *leakCheck) judgeLeaks(t *thread, all goroutines) {
 func (l *leakCheck) endLeakCheck(t *thread, leaked goroutines) {
 	l.hang.checkingLeaks, l.done = false, true
 	if len(leaked) > 0 {
-		l.hang.find(Leak, leaked)
+		l.hang.recordFinding(Leak, leaked)
 		t.skipCall(l.site, 0)
 		return
 	}

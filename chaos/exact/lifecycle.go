@@ -20,44 +20,44 @@ type lifecycle struct {
 	signals  *signals
 }
 
-// bear registers the thread or process that t has just created. The new thread is stopped before its first instruction,
+// addChild registers the thread or process that t has just created. The new thread is stopped before its first instruction,
 // and runs only when it is scheduled.
-func (lc *lifecycle) bear(t *thread, event int) {
+func (lc *lifecycle) addChild(t *thread, event int) {
 	id, err := syscall.PtraceGetEventMsg(t.id)
 	if err != nil {
 		return
 	}
-	if _, _, err := stopped(oneThread, int(id), 0); err != nil {
+	if _, _, err := waitForStop(oneThread, int(id), 0); err != nil {
 		return // killed
 	}
 	_ = syscall.PtraceGetRegs(t.id, &t.regs)
 	flags, cleared := cloneFlags(t)
 	lc.procs.threads++
-	n := &thread{id: int(id), of: t.of, number: lc.procs.threads}
+	n := &thread{id: int(id), proc: t.proc, number: lc.procs.threads}
 	const sameProcess, clears = 0x10000, 0x200000 // CLONE_THREAD, CLONE_CHILD_CLEARTID
 	if flags&clears != 0 {
-		n.cleared = cleared
+		n.clearTID = cleared
 	}
-	if event == cloned && flags&sameProcess != 0 {
-		t.of.add(n)
-		t.of.monitor.find(n)
+	if event == eventClone && flags&sameProcess != 0 {
+		t.proc.add(n)
+		t.proc.sysmon.identify(n)
 		lc.queue.push(n)
 		return
 	}
-	n.of = &process{id: n.id, threads: []*thread{n}, mapped: t.of.mapped, entrance: t.of.entrance}
-	n.of.breakpoints = breakpoints{at: t.of.breakpoints.at, counters: t.of.breakpoints.counters,
-		protected: slices.Clone(t.of.breakpoints.protected)}
-	lc.procs.processes = append(lc.procs.processes, n.of)
-	if lc.mode.observes && !lc.mode.sealed {
-		lc.warnings.add(warnNumbers)
+	n.proc = &process{id: n.id, threads: []*thread{n}, mapped: t.proc.mapped, switches: t.proc.switches}
+	n.proc.breakpoints = breakpoints{at: t.proc.breakpoints.at, counters: t.proc.breakpoints.counters,
+		protected: slices.Clone(t.proc.breakpoints.protected)}
+	lc.procs.all = append(lc.procs.all, n.proc)
+	if lc.mode.full && !lc.mode.sealed {
+		lc.warnings.add(warnIDs)
 	}
-	if event != vforked {
+	if event != eventVfork {
 		lc.queue.push(n)
 		return
 	}
-	n.of.parent = t
+	n.proc.vforkParent = t
 	t.resume() // the kernel suspends it until the child calls exec
-	lc.queue.holder = nil
+	lc.queue.current = nil
 	lc.queue.pushFront(n)
 }
 
@@ -75,80 +75,80 @@ func cloneFlags(t *thread) (flags, cleared uint64) {
 	return 0, 0
 }
 
-// release makes the vfork parent of p runnable, once p has called exec or exited.
-func (lc *lifecycle) release(p *process) {
-	t := p.parent
+// releaseVforkParent makes the vfork parent of p runnable, once p has called exec or exited.
+func (lc *lifecycle) releaseVforkParent(p *process) {
+	t := p.vforkParent
 	if t == nil {
 		return
 	}
-	p.parent = nil
-	if _, _, err := stopped(oneThread, t.id, 0); err == nil {
+	p.vforkParent = nil
+	if _, _, err := waitForStop(oneThread, t.id, 0); err == nil {
 		lc.queue.push(t)
 	}
 }
 
-// ended handles the exit of a thread or of its whole process.
-func (lc *lifecycle) ended(t *thread) {
-	p := t.of
-	if t.exits && len(p.threads) > 1 {
+// threadExited handles the exit of a thread or of its whole process.
+func (lc *lifecycle) threadExited(t *thread) {
+	p := t.proc
+	if t.exiting && len(p.threads) > 1 {
 		p.remove(t)
-		lc.forget(t)
+		lc.dequeue(t)
 		if t.id != p.id {
 			reap(t.id)
 		}
-		if t.cleared != 0 {
-			lc.futexes.wake(p, t.cleared, 1<<30, ^uint32(0))
+		if t.clearTID != 0 {
+			lc.futexes.wake(p, t.clearTID, 1<<30, ^uint32(0))
 		}
 		return
 	}
-	lc.exited(p)
+	lc.processExited(p)
 }
 
-// exited handles a process that has exited or was killed. When it returns, the kernel has closed the process's files
+// processExited handles a process that has exited or was killed. When it returns, the kernel has closed the process's files
 // and woken its parent.
-func (lc *lifecycle) exited(p *process) {
+func (lc *lifecycle) processExited(p *process) {
 	for _, t := range p.threads {
-		lc.forget(t)
+		lc.dequeue(t)
 	}
-	lc.procs.processes = slices.DeleteFunc(lc.procs.processes, func(x *process) bool { return x == p })
+	lc.procs.all = slices.DeleteFunc(lc.procs.all, func(x *process) bool { return x == p })
 	if p == lc.procs.root {
 		p.reapThreads()
-		lc.procs.over = true // left for Run.Wait to reap
+		lc.procs.finished = true // left for Run.Wait to reap
 		return
 	}
 	p.reap()
-	lc.release(p)
-	lc.progress.moves++ // descriptors may have become ready
-	lc.settle()
-	lc.signalled() // SIGCHLD, and the signals for the death of a parent
+	lc.releaseVforkParent(p)
+	lc.progress.resumes++ // descriptors may have become ready
+	lc.collectReturned()
+	lc.applySignals() // SIGCHLD, and the signals for the death of a parent
 }
 
-// signalled acts on the pending signals of all processes: it handles killed, stopped and continued processes, and wakes
+// applySignals acts on the pending signals of all processes: it handles killed, stopped and continued processes, and wakes
 // threads that can take a signal.
-func (lc *lifecycle) signalled() {
-	for _, p := range slices.Clone(lc.procs.processes) {
-		if lc.procs.over || lc.procs.process(p.id) == nil {
+func (lc *lifecycle) applySignals() {
+	for _, p := range slices.Clone(lc.procs.all) {
+		if lc.procs.finished || lc.procs.byID(p.id) == nil {
 			continue
 		}
 		s := readSignals(p.id, p.id)
 		if s.shared.has(syscall.SIGKILL) {
-			lc.exited(p)
+			lc.processExited(p)
 			continue
 		}
-		if lc.signals.pause(p, s.shared.has(syscall.SIGSTOP)); !p.paused && s.own|s.shared != 0 {
+		if lc.signals.setPaused(p, s.shared.has(syscall.SIGSTOP)); !p.paused && s.own|s.shared != 0 {
 			lc.signals.deliver(p)
 		}
 	}
 }
 
-func (lc *lifecycle) forget(t *thread) {
+func (lc *lifecycle) dequeue(t *thread) {
 	if t.held {
-		lc.queue.bookDelays()
+		lc.queue.accountDelays()
 	}
 	lc.queue.ready, lc.queue.waiting, lc.queue.blockedInCall = without(lc.queue.ready, t), without(lc.queue.waiting, t), without(lc.queue.blockedInCall, t)
 	lc.signals.setxidPending = without(lc.signals.setxidPending, t)
-	if lc.queue.holder == t {
-		lc.queue.holder = nil
+	if lc.queue.current == t {
+		lc.queue.current = nil
 	}
 }
 

@@ -23,13 +23,13 @@ type line struct {
 	head bool
 }
 
-// synchronisers are the name prefixes of the functions through which goroutines interact.
-var synchronisers = []string{"runtime.chan", "runtime.closechan", "runtime.select", "runtime.newproc", "sync.",
+// syncPrefixes are the name prefixes of the functions through which goroutines interact.
+var syncPrefixes = []string{"runtime.chan", "runtime.closechan", "runtime.select", "runtime.newproc", "sync.",
 	"sync/atomic.", "context.", "time.After", "time.New", "time.Sleep", "time.(*Timer)", "time.(*Ticker)"}
 
-// printers are the name prefixes of the functions that print debugging output. Lines that only call these get no
+// printPrefixes are the name prefixes of the functions that print debugging output. Lines that only call these get no
 // breakpoint.
-var printers = []string{"testing.(*common).Log", "fmt.Print", "fmt.Fprint", "log.Print", "log.(*Logger).output",
+var printPrefixes = []string{"testing.(*common).Log", "fmt.Print", "fmt.Fprint", "log.Print", "log.(*Logger).output",
 	"runtime.print"}
 
 // effect is a bit set that says what a piece of code does: synchronise with other goroutines, print, or grow the stack.
@@ -47,13 +47,13 @@ const (
 func (f function) lines() []line {
 	const head = 16 // size of a function's head, in bytes; see line.head
 	var printing []int
-	code, all := f.code(), slices.Collect(f.stretches(linesWord))
+	code, all := f.code(), slices.Collect(f.pcValues(linesWord))
 	if code == nil {
 		return nil
 	}
 	effects := make([]effect, len(all))
 	for i, s := range all {
-		if effects[i] = f.of.effectOf(code[s.from-f.entry:s.to-f.entry], s.from); effects[i] == prints {
+		if effects[i] = f.table.effectOf(code[s.from-f.entry:s.to-f.entry], s.from); effects[i] == prints {
 			printing = append(printing, s.value)
 		}
 	}
@@ -114,9 +114,9 @@ func (fs *functions) effectOfCall(entry uint64) effect {
 	name := fs.nameAt(entry)
 	begins := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
 	switch {
-	case slices.ContainsFunc(synchronisers, begins):
+	case slices.ContainsFunc(syncPrefixes, begins):
 		e = synchronises
-	case slices.ContainsFunc(printers, begins) || name == "testing.(*common).log":
+	case slices.ContainsFunc(printPrefixes, begins) || name == "testing.(*common).log":
 		e = prints
 	case begins("runtime.morestack"):
 		e = growsStack
@@ -125,46 +125,46 @@ func (fs *functions) effectOfCall(entry uint64) effect {
 	return e
 }
 
-// own reports whether a function is Go code outside the standard library. Package initialisers are left out, since they
+// isUserCode reports whether a function is Go code outside the standard library. Package initialisers are left out, since they
 // run alone.
-func (f function) own() bool {
+func (f function) isUserCode() bool {
 	file := f.file()
-	return path.Ext(file) == ".go" && !standard(file, f.of.root) && !strings.HasSuffix(f.name(), ".init")
+	return path.Ext(file) == ".go" && !isStandard(file, f.table.goroot) && !strings.HasSuffix(f.name(), ".init")
 }
 
-// addresses is the half-open range of addresses [from, to).
-type addresses struct{ from, to uint64 }
+// addressRange is the half-open range of addresses [from, to).
+type addressRange struct{ from, to uint64 }
 
 // ownCode returns the address ranges of the packages outside the standard library. The linker keeps the functions of a
 // compilation unit together, and a whole unit is included if function.own is true for any of its functions.
-func (fs *functions) ownCode() (ranges []addresses) {
+func (fs *functions) ownCode() (ranges []addressRange) {
 	unit, from, own := ^uint32(0), uint64(0), false
 	for f := range fs.all {
 		if u := f.record.word(unitWord); u != unit {
 			unit, from, own = u, f.entry, false
 		}
-		if own = own || f.own(); !own {
+		if own = own || f.isUserCode(); !own {
 			continue
 		}
 		if last := len(ranges) - 1; last >= 0 && ranges[last].to >= from {
 			ranges[last].to = f.end
 		} else {
-			ranges = append(ranges, addresses{from, f.end})
+			ranges = append(ranges, addressRange{from, f.end})
 		}
 	}
 	return ranges
 }
 
-// library lists the top-level directories of the standard library.
-var library = strings.Fields(`archive bufio bytes cmp compress container context crypto database debug embed encoding
+// stdlibDirs lists the top-level directories of the standard library.
+var stdlibDirs = strings.Fields(`archive bufio bytes cmp compress container context crypto database debug embed encoding
 	errors expvar flag fmt go hash html image index internal io iter log maps math mime net os path plugin
 	reflect regexp runtime slices sort strconv strings sync syscall testing text time unicode
 	unique vendor weak`)
 
-// standard reports whether a file is the standard library's, or was written by the go command. With -trimpath the
+// isStandard reports whether a file is the standard library's, or was written by the go command. With -trimpath the
 // library's root is "".
-func standard(file, root string) bool {
+func isStandard(file, root string) bool {
 	below, found := strings.CutPrefix(file, root)
 	top, _, _ := strings.Cut(below, "/")
-	return found && (root != "" || slices.Contains(library, top)) || strings.HasPrefix(path.Base(file), "_")
+	return found && (root != "" || slices.Contains(stdlibDirs, top)) || strings.HasPrefix(path.Base(file), "_")
 }

@@ -18,36 +18,36 @@ type loader struct {
 	lifecycle   *lifecycle
 	observation *observation
 	patcher     *patcher
-	tests       *tests
-	hang        *hangs
+	tests       *testSeeder
+	hang        *hangDetector
 	leaks       *leakCheck
-	light       *light
+	light       *lightRunner
 
 	starts uint64 // number of programs started
 }
 
-// begin handles a process that has just called exec.
-func (ld *loader) begin(t *thread) {
-	if err := ld.prepare(t.of); err != nil {
+// handleExec handles a process that has just called exec.
+func (ld *loader) handleExec(t *thread) {
+	if err := ld.prepare(t.proc); err != nil {
 		ld.warnings.add("a child process has its own clock and randomness: " + err.Error())
 	}
 	_ = syscall.PtraceGetRegs(t.id, &t.regs)
-	ld.lifecycle.release(t.of)
+	ld.lifecycle.releaseVforkParent(t.proc)
 }
 
 // prepare removes the sources of nondeterminism from a program before it starts.
 func (ld *loader) prepare(p *process) error {
 	ld.starts++
 	p.dropFunctions()
-	p.isGo, p.monitor, p.hooks = isGo(p.id), monitor{}, nil
-	p.mapped, p.entrance, p.sought, p.guarded, p.memory = 0, nil, false, false, 0
+	p.isGo, p.sysmon, p.hooks = isGo(p.id), sysmonState{}, nil
+	p.mapped, p.switches, p.switchesSearched, p.trapsSwitch, p.basePages = 0, nil, false, false, 0
 	m, err := newImage(p.id)
 	if err != nil {
 		return err
 	}
-	p.start = m.start
+	p.entryPoint = m.entryPoint
 	if !readMemory(p.id, m.random, make([]byte, 1)) {
-		return errors.Join(errors.New("the system does not permit to read another process' memory (process_vm_readv)"), m.in.done())
+		return errors.Join(errors.New("the system does not permit to read another process' memory (process_vm_readv)"), m.in.restore())
 	}
 	err = m.seed(ld.mode.seed + ld.starts<<32)
 	if err == nil {
@@ -63,14 +63,14 @@ func (ld *loader) prepare(p *process) error {
 		err = m.unblockPipes(p)
 	}
 	ld.patcher.prepareBreakpoints(m, p)
-	return errors.Join(err, m.in.done())
+	return errors.Join(err, m.in.restore())
 }
 
 // prepareFirst sets up the network namespace and the seccomp filter in the first process. All later processes inherit
 // them.
 func (ld *loader) prepareFirst(m *image) (err error) {
 	if ld.network.private = ld.network.wanted && namespaces() != 0; ld.network.private {
-		err = m.isolate(namespaces(), ld.mode.sealed)
+		err = m.enterNamespaces(namespaces(), ld.mode.sealed)
 	}
 	if err == nil && ld.mode.sealed {
 		err = ld.seal(m)
@@ -81,11 +81,11 @@ func (ld *loader) prepareFirst(m *image) (err error) {
 	if err == nil && ld.mode.wantsLight {
 		err = m.hideFaultCounts()
 	}
-	if err == nil && ld.mode.wantsLight && !ld.mode.places {
-		ld.light.notices, ld.mode.untraced, err = m.listenLightly()
+	if err == nil && ld.mode.wantsLight && !ld.mode.placesMappings {
+		ld.light.listener, ld.mode.untraced, err = m.installListener()
 	}
 	if err == nil && !ld.mode.untraced {
-		err = m.listen(filter(ld.mode.places, ld.mode.observes, ld.orders.rand != nil))
+		err = m.installFilter(filter(ld.mode.placesMappings, ld.mode.full, ld.orders.rand != nil))
 	}
 	return err
 }
@@ -94,7 +94,7 @@ func (ld *loader) prepareFirst(m *image) (err error) {
 func (ld *loader) prepareRoot(m *image) error {
 	h, p := ld.hang, ld.procs.root
 	h.inspector = nil
-	if (h.detects || ld.leaks.wanted || !h.limit.IsZero()) && m.reserveStacks() == nil {
+	if (h.detectsDeadlocks || ld.leaks.wanted || !h.limit.IsZero()) && m.reserveStacks() == nil {
 		h.inspector = newInspector(p)
 	}
 	if ld.tests.wanted {

@@ -13,23 +13,23 @@ type mode struct {
 	sealed     bool
 	fakePID    bool
 	calm       bool // check for spin loops less often (Options.Calm)
-	observes   bool // observe the calls in observedCalls
+	full       bool // observe the calls in observedCalls
 	wantsLight bool
 	untraced   bool // the light run is not traced
-	// places is set if address randomisation could not be disabled, so that the scheduler chooses the addresses of
+	// placesMappings is set if address randomisation could not be disabled, so that the scheduler chooses the addresses of
 	// mappings (places.go).
-	places bool
+	placesMappings bool
 }
 
 func (m *mode) intercepts(call uint64) bool {
-	return m.observes && slices.Contains(tracedCalls, uint32(call)) || m.sealed && call == syscall.SYS_READLINKAT ||
-		call == syscall.SYS_MMAP || slices.Contains(slices.Concat(commonCalls, addressed), uint32(call))
+	return m.full && slices.Contains(tracedCalls, uint32(call)) || m.sealed && call == syscall.SYS_READLINKAT ||
+		call == syscall.SYS_MMAP || slices.Contains(slices.Concat(commonCalls, addressCalls), uint32(call))
 }
 
-// observesCall reports whether the thread's pending system call is one of observedCalls, and the run observes those.
-func (m *mode) observesCall(t *thread) bool {
-	return m.observes && slices.Contains(observedCalls, uint32(t.call()))
+// auditsCall reports whether the thread's pending system call is one of observedCalls, and the run observes those.
+func (m *mode) auditsCall(t *thread) bool {
+	return m.full && slices.Contains(auditedCalls, uint32(t.call()))
 }
 
 // countsLaps reports whether the run counts the iterations of loops that wait for a flag (counters.go).
-func (m *mode) countsLaps() bool { return m.observes && !m.calm }
+func (m *mode) countsLaps() bool { return m.full && !m.calm }

@@ -14,21 +14,21 @@ import (
 // A neighbour is a local program that is not part of the run, such as a database that a test uses. It responds in real
 // time, so the clock must not jump while the program waits for it.
 
-// meetNeighbour records that the program communicates with a local program outside the run. It raises a warning, and
+// noteLocalPeer records that the program communicates with a local program outside the run. It raises a warning, and
 // makes idle time pass in real time from now on.
-func (ew *externalWaits) meetNeighbour() {
-	ew.outside = true
+func (ew *externalWaits) noteLocalPeer() {
+	ew.realTimeIdle = true
 	ew.warnings.add("it talked to a program that it did not start")
 }
 
-// neighbourAt reports whether a local program outside the run listens on port, which the thread's system call uses. It
+// hasLocalPeer reports whether a local program outside the run listens on port, which the thread's system call uses. It
 // checks a port only at its first use, and returns false for later uses and for bind. In a private network it always
 // returns false, but sets network.reachedOut if the host has a listener on the port.
-func (nw *network) neighbourAt(t *thread, port uint16) bool {
-	if _, chosen := nw.ports.real[port]; chosen || nw.ports.known[port] {
+func (nw *network) hasLocalPeer(t *thread, port uint16) bool {
+	if _, chosen := nw.ports.real[port]; chosen || nw.ports.checked[port] {
 		return false
 	}
-	nw.ports.known[port] = true
+	nw.ports.checked[port] = true
 	if t.call() == syscall.SYS_BIND {
 		return false
 	}
@@ -36,7 +36,7 @@ func (nw *network) neighbourAt(t *thread, port uint16) bool {
 		nw.reachedOut = nw.reachedOut || hasListener(os.Getpid(), port)
 		return false
 	}
-	return hasListener(t.of.id, port)
+	return hasListener(t.proc.id, port)
 }
 
 // hasListener reports whether a TCP or UDP socket in a process's network namespace listens on a port.
@@ -54,11 +54,11 @@ func hasListener(process int, port uint16) bool {
 	return false
 }
 
-// namesPath handles bind, connect or sendto with a socket address that has no port. If it names a Unix socket that the
+// handleUnixAddress handles bind, connect or sendto with a socket address that has no port. If it names a Unix socket that the
 // program did not create, a successful call means that it talks to a process outside the run.
-func (nw *network) namesPath(t *thread, at, size uint64) {
+func (nw *network) handleUnixAddress(t *thread, at, size uint64) {
 	address := make([]byte, min(uint32(size), syscall.SizeofSockaddrUnix))
-	if len(address) <= 2 || !readMemory(t.of.id, at, address) || address[0] != syscall.AF_UNIX {
+	if len(address) <= 2 || !readMemory(t.proc.id, at, address) || address[0] != syscall.AF_UNIX {
 		return
 	}
 	name, _, _ := bytes.Cut(bytes.TrimLeft(address[2:], "\x00"), []byte{0})
@@ -67,9 +67,9 @@ func (nw *network) namesPath(t *thread, at, size uint64) {
 		nw.paths[last] = true
 	}
 	if !nw.paths[last] {
-		t.toEnd, t.after = true, func() {
+		t.stopAtReturn, t.onReturn = true, func() {
 			if int64(t.regs.Rax) >= 0 {
-				nw.external.meetNeighbour()
+				nw.external.noteLocalPeer()
 			} else if address[2] == 0 && nw.private { // abstract names belong to a network namespace
 				nw.reachedOut = true
 			}

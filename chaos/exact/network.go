@@ -62,7 +62,7 @@ func tryNamespaces(flags uint64) error {
 		return err
 	}
 	defer func() { _, _ = cmd.Process.Kill(), cmd.Wait() }()
-	if _, _, err := stopped(oneThread, cmd.Process.Pid, 0); err != nil {
+	if _, _, err := waitForStop(oneThread, cmd.Process.Pid, 0); err != nil {
 		return err
 	}
 	m, err := newImage(cmd.Process.Pid)
@@ -72,12 +72,12 @@ func tryNamespaces(flags uint64) error {
 	if err := m.attach(c); err != nil {
 		return err
 	}
-	return m.isolate(flags, false)
+	return m.enterNamespaces(flags, false)
 }
 
-// isolate moves the program to the new namespaces in flags, and brings up the loopback interface. If prompt is true, it
+// enterNamespaces moves the program to the new namespaces in flags, and brings up the loopback interface. If prompt is true, it
 // also configures TCP to deliver data without delay, for a sealed run. Call it after image.attach.
-func (m *image) isolate(flags uint64, prompt bool) error {
+func (m *image) enterNamespaces(flags uint64, prompt bool) error {
 	owner, err := os.Stat(fmt.Sprintf("/proc/%d", m.in.id))
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func (m *image) isolate(flags uint64, prompt bool) error {
 		return fmt.Errorf("make a network namespace (unshare): %w", err)
 	}
 	if err = m.raiseLoopback(); err == nil && prompt {
-		err = m.makeTCPPrompt()
+		err = m.disableTCPDelays()
 	}
 	if err != nil || flags&syscall.CLONE_NEWUSER == 0 {
 		return err

@@ -15,22 +15,22 @@ const (
 	sysRseq                     = 334
 )
 
-// notices is a seccomp notification descriptor, from which a light run receives the program's intercepted system calls.
+// notifyFD is a seccomp notification descriptor, from which a light run receives the program's intercepted system calls.
 // A thread blocks in its call until it gets a response.
-type notices int
+type notifyFD int
 
-// notice is struct seccomp_notif.
-type notice struct {
+// notification is struct seccomp_notif.
+type notification struct {
 	id            uint64
 	thread, flags uint32
 	call          int32
 	architecture  uint32
-	from          uint64
+	pc            uint64
 	arguments     [6]uint64
 }
 
-// reply is struct seccomp_notif_resp.
-type reply struct {
+// notificationReply is struct seccomp_notif_resp.
+type notificationReply struct {
 	id          uint64
 	value       int64
 	fail, flags int32
@@ -52,7 +52,7 @@ func takeDescriptor(process, fd int) (int, error) {
 
 // next waits for the next call. ok is false on timeout, and over is true if the program has exited. A negative timeout
 // waits forever.
-func (n notices) next(within time.Duration) (call notice, ok, over bool) {
+func (n notifyFD) next(within time.Duration) (call notification, ok, over bool) {
 	const request, readable, ended = 0xc0502100, 1, 0x10 // SECCOMP_IOCTL_NOTIF_RECV, POLLIN, POLLHUP
 	for {
 		wanted := struct {
@@ -73,7 +73,7 @@ func (n notices) next(within time.Duration) (call notice, ok, over bool) {
 		case wanted.happens&readable == 0:
 			return call, false, wanted.happens&ended != 0
 		}
-		call = notice{}
+		call = notification{}
 		if _, _, e = syscall.Syscall(syscall.SYS_IOCTL, uintptr(n), request, uintptr(unsafe.Pointer(&call))); e == 0 {
 			return call, true, false
 		} // it has been killed meanwhile
@@ -81,9 +81,9 @@ func (n notices) next(within time.Duration) (call notice, ok, over bool) {
 }
 
 // answer completes a call with result, or lets the kernel execute it if made is true.
-func (n notices) answer(id uint64, result int64, made bool) {
+func (n notifyFD) answer(id uint64, result int64, made bool) {
 	const request, goOn = 0xc0182101, 1 // SECCOMP_IOCTL_NOTIF_SEND, SECCOMP_USER_NOTIF_FLAG_CONTINUE
-	r := reply{id: id, value: result}
+	r := notificationReply{id: id, value: result}
 	switch {
 	case made:
 		r.value, r.flags = 0, goOn

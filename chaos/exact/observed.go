@@ -18,9 +18,9 @@ const (
 	// unusedPID is above Linux's PID_MAX_LIMIT, so a signal for it reaches no process.
 	unusedPID = 1<<22 + 1
 
-	// maxObserved is the number of consecutive observed calls that take no virtual time. Further ones are treated like
+	// maxFreeAudits is the number of consecutive observed calls that take no virtual time. Further ones are treated like
 	// intercepted calls, which do; otherwise a loop that polls for a file would never time out.
-	maxObserved = 1000
+	maxFreeAudits = 1000
 )
 
 // callAuditor handles the system calls in observedCalls.
@@ -32,10 +32,10 @@ type callAuditor struct {
 	external *externalWaits
 	files    *fileClock
 
-	inARow int // observed calls since the last intercepted one
+	consecutive int // observed calls since the last intercepted one
 }
 
-const warnNumbers = "it got the number of a process or thread, which the system chooses"
+const warnIDs = "it got the number of a process or thread, which the system chooses"
 
 // changingCalls change the times of a file or directory, but do not count as writes in /proc/PID/io.
 var changingCalls = []uint32{
@@ -46,7 +46,7 @@ var changingCalls = []uint32{
 	syscall.SYS_CHMOD, syscall.SYS_FCHMOD, syscall.SYS_FCHMODAT, sysFchmodat2,
 }
 
-var observedCalls = append([]uint32{
+var auditedCalls = append([]uint32{
 	syscall.SYS_GETPID, syscall.SYS_GETPPID, syscall.SYS_GETTID,
 	syscall.SYS_GETRUSAGE, syscall.SYS_TIMES, syscall.SYS_SYSINFO, syscall.SYS_OPENAT, syscall.SYS_OPEN,
 	syscall.SYS_ADJTIMEX, sysClockAdjtime,
@@ -55,26 +55,26 @@ var observedCalls = append([]uint32{
 	syscall.SYS_UTIME, syscall.SYS_UTIMES, syscall.SYS_FUTIMESAT, syscall.SYS_UTIMENSAT,
 }, changingCalls...)
 
-// observeCall handles the running thread's system call if it is one of observedCalls, usually by raising a warning. It
+// audit handles the running thread's system call if it is one of observedCalls, usually by raising a warning. It
 // returns true if the caller should just resume the thread, without changing the schedule or the clock. After
 // maxObserved such calls in a row it returns false (except for sysmon), so that a loop of them can be preempted.
-func (ca *callAuditor) observeCall(t *thread) bool {
-	if !ca.mode.observesCall(t) || t.again != nil {
-		ca.inARow = 0
+func (ca *callAuditor) audit(t *thread) bool {
+	if !ca.mode.auditsCall(t) || t.onRepeat != nil {
+		ca.consecutive = 0
 		return false
 	}
 	if !ca.mode.sealed || !t.answerSealed() {
 		ca.noteCall(t)
 	}
-	ca.inARow++
-	return ca.inARow <= maxObserved || t.of.monitor.thread == t
+	ca.consecutive++
+	return ca.consecutive <= maxFreeAudits || t.proc.sysmon.thread == t
 }
 
 // noteCall handles a system call that is observed but not emulated. It raises a warning if the result may differ
 // between runs, and tracks file times and kernel timers.
 func (ca *callAuditor) noteCall(t *thread) {
 	if slices.Contains(changingCalls, uint32(t.call())) {
-		ca.files.opened = true
+		ca.files.maybeChanged = true
 		return
 	}
 
@@ -82,35 +82,35 @@ func (ca *callAuditor) noteCall(t *thread) {
 	case syscall.SYS_GETPID, syscall.SYS_GETPPID, syscall.SYS_GETTID:
 		switch {
 		case t.callsForRuntime():
-		case ca.mode.fakePID && t.of == ca.procs.root && t.call() == syscall.SYS_GETPID:
+		case ca.mode.fakePID && t.proc == ca.procs.root && t.call() == syscall.SYS_GETPID:
 			t.answer(unusedPID)
 		default:
-			ca.warnings.add(warnNumbers)
+			ca.warnings.add(warnIDs)
 		}
 	case syscall.SYS_GETRUSAGE, syscall.SYS_TIMES, syscall.SYS_SYSINFO:
 		ca.warnings.add("it asked for its CPU time or memory usage")
 	case syscall.SYS_SETITIMER, syscall.SYS_ALARM, syscall.SYS_TIMER_SETTIME, syscall.SYS_TIMERFD_SETTIME:
-		ca.external.setsKernelTimer(t)
+		ca.external.handleKernelTimer(t)
 	case syscall.SYS_ADJTIMEX, sysClockAdjtime:
 		ca.warnings.add("it read the system's clock with adjtimex")
 	case syscall.SYS_OPEN:
-		ca.opens(t.of.text(t.argument(0)), t.argument(1))
+		ca.noteOpen(t.proc.cString(t.argument(0)), t.argument(1))
 	case syscall.SYS_OPENAT:
-		ca.opens(t.of.text(t.argument(1)), t.argument(2))
+		ca.noteOpen(t.proc.cString(t.argument(1)), t.argument(2))
 	case syscall.SYS_UTIME, syscall.SYS_UTIMES, syscall.SYS_FUTIMESAT, syscall.SYS_UTIMENSAT:
-		ca.files.opened = true
-		ca.files.setsFileTimes(t)
+		ca.files.maybeChanged = true
+		ca.files.noteExplicitTimes(t)
 	default:
-		t.toEnd, t.after = true, func() { ca.files.described(t); ca.progress.stepped = true }
+		t.stopAtReturn, t.onReturn = true, func() { ca.files.rewriteStat(t); ca.progress.invisibleStop = true }
 	}
 }
 
-func (ca *callAuditor) opens(name string, flags uint64) {
+func (ca *callAuditor) noteOpen(name string, flags uint64) {
 	if changesByItself(name) {
 		ca.warnings.add("it opened " + name + ", whose contents change by themselves")
 	}
 	if flags&(syscall.O_WRONLY|syscall.O_RDWR|syscall.O_CREAT) != 0 {
-		ca.files.opened, ca.files.writer = true, true
+		ca.files.maybeChanged, ca.files.openedForWriting = true, true
 	}
 }
 
@@ -119,7 +119,7 @@ func (ca *callAuditor) opens(name string, flags uint64) {
 // number as a constant in the preceding instruction, whereas package syscall takes it from an argument.
 func (t *thread) callsForRuntime() bool {
 	var code [7]byte
-	return t.of.isGo && readMemory(t.of.id, t.regs.Rip-uint64(len(code)), code[:]) &&
+	return t.proc.isGo && readMemory(t.proc.id, t.regs.Rip-uint64(len(code)), code[:]) &&
 		code == [7]byte{0xb8, byte(t.call()), 0, 0, 0, 0x0f, 0x05} // mov eax, number; syscall
 }
 

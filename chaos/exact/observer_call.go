@@ -47,7 +47,7 @@ func (c *Call) Answer(result int64) { c.t.answer(result) }
 
 // ChangedFiles tells the scheduler that the observer itself has changed files, so that the program sees the same file
 // times in every run.
-func (c *Call) ChangedFiles() { c.by.files.opened = true }
+func (c *Call) ChangedFiles() { c.by.files.maybeChanged = true }
 
 // Kill kills the caller's process. The call is not executed.
 func (c *Call) Kill() {
@@ -57,11 +57,11 @@ func (c *Call) Kill() {
 
 // After arranges for f to be called with the call's result, which is a negated errno if it failed.
 func (c *Call) After(f func(result int64)) {
-	t, next := c.t, c.t.after
-	if !t.toEnd {
-		next = func() { c.by.progress.stepped = true }
+	t, next := c.t, c.t.onReturn
+	if !t.stopAtReturn {
+		next = func() { c.by.progress.invisibleStop = true }
 	}
-	t.toEnd, t.after = true, func() {
+	t.stopAtReturn, t.onReturn = true, func() {
 		f(int64(t.regs.Rax))
 		if next != nil {
 			next()
@@ -72,10 +72,10 @@ func (c *Call) After(f func(result int64)) {
 // Stack returns the names of the Go functions that are making the call, innermost first. Inlined functions are missing.
 func (c *Call) Stack() (names []string) {
 	const deepest = 64
-	p := c.t.of
+	p := c.t.proc
 	table := p.functions()
-	for frame := c.t.regs.Rbp; table != nil && frame != 0 && len(names) < deepest; frame = p.pointer(frame) {
-		name := table.nameAt(p.pointer(frame+8) - 1) // the return address follows the saved frame pointer
+	for frame := c.t.regs.Rbp; table != nil && frame != 0 && len(names) < deepest; frame = p.word(frame) {
+		name := table.nameAt(p.word(frame+8) - 1) // the return address follows the saved frame pointer
 		if name == "" {
 			break
 		}
@@ -99,19 +99,19 @@ func (o *observation) install(m *image) error {
 		p = binary.LittleEndian.AppendUint16(p, code)
 		p = binary.LittleEndian.AppendUint32(append(p, yes, no), k)
 	}
-	add(load, 0, 0, architecture)
-	add(jumpIfEqual, 1, 0, amd64)
-	add(end, 0, 0, allow)
+	add(bpfLoad, 0, 0, architecture)
+	add(bpfJumpIfEqual, 1, 0, amd64)
+	add(bpfReturn, 0, 0, retAllow)
 	for _, f := range o.calls {
-		add(load, 0, 0, nr)
-		add(jumpIfEqual, 0, 4, f.Number)
-		add(load, 0, 0, arguments+8*uint32(f.Arg))
+		add(bpfLoad, 0, 0, nr)
+		add(bpfJumpIfEqual, 0, 4, f.Number)
+		add(bpfLoad, 0, 0, arguments+8*uint32(f.Arg))
 		add(and, 0, 0, f.Mask)
-		add(jumpIfEqual, 0, 1, f.Value)
-		add(end, 0, 0, retTrace|observerOnly)
+		add(bpfJumpIfEqual, 0, 1, f.Value)
+		add(bpfReturn, 0, 0, retTrace|observerOnly)
 	}
-	add(end, 0, 0, allow)
-	return m.listen(p)
+	add(bpfReturn, 0, 0, retAllow)
+	return m.installFilter(p)
 }
 
 // claims records whether the observer wants to see the system call that t is about to make. It reports whether the call
@@ -126,7 +126,7 @@ func (o *observation) claims(t *thread) bool {
 	if data, _ := syscall.PtraceGetEventMsg(t.id); data != observerOnly {
 		return false
 	}
-	t.blocks = t.toEnd // the thread is repeating a call in which it was blocked; see interrupted
+	t.mayBlock = t.stopAtReturn // the thread is repeating a call in which it was blocked; see interrupted
 	return true
 }
 
@@ -140,7 +140,7 @@ func (o *observation) showCall(t *thread) {
 	if int64(t.call()) < 0 {
 		return
 	}
-	c := &Call{Number: t.call(), Process: t.of.id, Thread: t.id, by: o, t: t}
+	c := &Call{Number: t.call(), Process: t.proc.id, Thread: t.id, by: o, t: t}
 	for i := range c.Args {
 		c.Args[i] = t.argument(i)
 	}

@@ -20,11 +20,11 @@ type externalWaits struct {
 	warnings *warnings
 	queue    *runQueue
 
-	// outside is set once the program depends on something outside the run, such as another process or a kernel timer.
+	// realTimeIdle is set once the program depends on something outside the run, such as another process or a kernel timer.
 	// From then on, idle time always passes in real time.
-	outside   bool
-	input     string   // the file behind the program's standard input
-	inherited []string // the files that the program inherited at its start
+	realTimeIdle bool
+	input        string   // the file behind the program's standard input
+	inherited    []string // the files that the program inherited at its start
 }
 
 const warnKernelTimer = "it waited with a timer or timeout of the kernel, which counts real time"
@@ -47,17 +47,17 @@ var socketCalls = map[uint64]int{
 	syscall.SYS_CONNECT: syscall.SO_SNDTIMEO,
 }
 
-// classify sets t.realTime for a thread that has just blocked in a system call, and raises a warning if it is true.
+// classifyBlocked sets t.realTime for a thread that has just blocked in a system call, and raises a warning if it is true.
 // That is the case if the wait depends on real time: on standard input, on a lock held outside the run, or on a kernel
 // timeout.
-func (ew *externalWaits) classify(t *thread) {
+func (ew *externalWaits) classifyBlocked(t *thread) {
 	argument, timed := timedCalls[t.call()]
 	option, onSocket := socketCalls[t.call()]
 	t.realTime = true
 	switch {
-	case t.call() == syscall.SYS_READ && t.of.descriptor(t.argument(0)) == ew.input, ew.waitsForOutsideLock(t):
+	case t.call() == syscall.SYS_READ && t.proc.descriptor(t.argument(0)) == ew.input, ew.waitsForOutsideLock(t):
 		ew.warnings.add(warnWaiting)
-	case timed && t.argument(argument) != 0, onSocket && hasTimeout(t.of.id, int(t.argument(0)), option):
+	case timed && t.argument(argument) != 0, onSocket && hasTimeout(t.proc.id, int(t.argument(0)), option):
 		ew.warnings.add(warnKernelTimer)
 	default:
 		t.realTime = false
@@ -68,13 +68,13 @@ func (ew *externalWaits) classify(t *thread) {
 func (ew *externalWaits) waitsForOutsideLock(t *thread) bool {
 	var file syscall.Stat_t
 	if t.call() != syscall.SYS_FLOCK && t.call() != syscall.SYS_FCNTL ||
-		syscall.Stat(fmt.Sprintf("/proc/%d/fd/%d", t.of.id, t.argument(0)), &file) != nil {
+		syscall.Stat(fmt.Sprintf("/proc/%d/fd/%d", t.proc.id, t.argument(0)), &file) != nil {
 		return false
 	}
 	locks, _ := os.ReadFile("/proc/locks")
 	for line := range strings.Lines(string(locks)) { // "1: FLOCK ADVISORY WRITE pid major:minor:inode 0 EOF"
 		if f := strings.Fields(line); len(f) > 5 && f[1] != "->" && strings.HasSuffix(f[5], fmt.Sprint(":", file.Ino)) {
-			if id, _ := strconv.Atoi(f[4]); id > 0 && ew.procs.process(id) == nil {
+			if id, _ := strconv.Atoi(f[4]); id > 0 && ew.procs.byID(id) == nil {
 				return true
 			}
 		}
@@ -84,7 +84,7 @@ func (ew *externalWaits) waitsForOutsideLock(t *thread) bool {
 
 // followsRealTime reports whether the clock must not jump, because something may arrive by the real clock.
 func (ew *externalWaits) followsRealTime() bool {
-	return ew.outside || slices.ContainsFunc(ew.queue.blockedInCall, func(t *thread) bool { return t.realTime })
+	return ew.realTimeIdle || slices.ContainsFunc(ew.queue.blockedInCall, func(t *thread) bool { return t.realTime })
 }
 
 // leadsOutside reports whether a file, named as in /proc/PID/fd, can become ready by an event outside the run.
@@ -94,15 +94,15 @@ func (ew *externalWaits) leadsOutside(file string) bool {
 	return !own || slices.Contains(ew.inherited, file)
 }
 
-// awaited returns the file descriptors that a waiting thread is waiting for, if any. known is false if its system call
+// awaitedDescriptors returns the file descriptors that a waiting thread is waiting for, if any. known is false if its system call
 // is not understood, so that it may be waiting for something outside the run.
-func (t *thread) awaited() (fds []uint64, known bool) {
+func (t *thread) awaitedDescriptors() (fds []uint64, known bool) {
 	if _, ok := socketCalls[t.call()]; ok && !t.held {
 		return []uint64{t.argument(0)}, true
 	}
 	switch t.call() {
 	case syscall.SYS_EPOLL_WAIT, syscall.SYS_EPOLL_PWAIT, sysEpollPwait2:
-		info, err := os.ReadFile(fmt.Sprintf("/proc/%d/fdinfo/%d", t.of.id, t.argument(0)))
+		info, err := os.ReadFile(fmt.Sprintf("/proc/%d/fdinfo/%d", t.proc.id, t.argument(0)))
 		for line := range strings.Lines(string(info)) {
 			var fd uint64
 			if n, _ := fmt.Sscanf(line, "tfd: %d", &fd); n == 1 {
@@ -117,9 +117,9 @@ func (t *thread) awaited() (fds []uint64, known bool) {
 	return nil, false
 }
 
-// setsKernelTimer handles a call that sets a timer of the kernel, and raises a warning. From then on, waits take real
+// handleKernelTimer handles a call that sets a timer of the kernel, and raises a warning. From then on, waits take real
 // time, so that the clock does not jump over the timer. Timers of CPU time need no such care.
-func (ew *externalWaits) setsKernelTimer(t *thread) {
+func (ew *externalWaits) handleKernelTimer(t *thread) {
 	const realTimer, absolute = 0, 1 // ITIMER_REAL; TIMER_ABSTIME and TFD_TIMER_ABSTIME
 	ew.warnings.add("it set a timer of the system, as a CPU profile does")
 	switch call := t.call(); {
@@ -130,7 +130,7 @@ func (ew *externalWaits) setsKernelTimer(t *thread) {
 	case call != syscall.SYS_SETITIMER && call != syscall.SYS_ALARM && t.argument(1)&absolute != 0:
 		ew.makeRelative(t)
 	}
-	ew.outside = true
+	ew.realTimeIdle = true
 }
 
 // makeRelative rewrites a call of timer_settime or timerfd_settime that has an absolute deadline to use a relative one.
@@ -142,15 +142,15 @@ func (ew *externalWaits) makeRelative(t *thread) {
 		return
 	}
 	left := max(until, ew.clock.now()+1) - ew.clock.now()
-	_ = writeMemory(t.of.id, scratchArea, slices.Concat(timespec(interval), timespec(left)))
+	_ = writeMemory(t.proc.id, scratchArea, slices.Concat(timespec(interval), timespec(left)))
 	before := t.regs
-	t.regs.Rsi, t.regs.Rdx, t.changed = 0, scratchArea, true
-	t.toEnd, t.after = true, func() { t.regs.Rsi, t.regs.Rdx, t.changed = before.Rsi, before.Rdx, true }
+	t.regs.Rsi, t.regs.Rdx, t.regsDirty = 0, scratchArea, true
+	t.stopAtReturn, t.onReturn = true, func() { t.regs.Rsi, t.regs.Rdx, t.regsDirty = before.Rsi, before.Rdx, true }
 }
 
-// noteBlocked is called for a thread that is blocked in the kernel. In a sealed run it raises a warning, because the
+// warnIfSealed is called for a thread that is blocked in the kernel. In a sealed run it raises a warning, because the
 // kernel may wake the thread at any moment, outside the scheduler's control. Waiting for a child process is exempt.
-func (ew *externalWaits) noteBlocked(t *thread) {
+func (ew *externalWaits) warnIfSealed(t *thread) {
 	if ew.mode.sealed && !t.awaitsChild() {
 		ew.warnings.add(warnBlocked + " (system call " + strconv.FormatUint(t.call(), 10) + ")")
 	}

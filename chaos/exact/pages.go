@@ -27,7 +27,7 @@ const chunkSize = 4 * pageSize
 func (pa *patcher) prepareBreakpoints(m *image, p *process) {
 	o := pa.orders
 	p.breakpoints = breakpoints{}
-	if !p.isGo || o.breakpointPolicy.sparse == 0 && !pa.mode.countsLaps() {
+	if !p.isGo || o.breakpointPolicy.syncLineOdds == 0 && !pa.mode.countsLaps() {
 		return
 	}
 	if table := p.functions(); table != nil {
@@ -40,70 +40,70 @@ func (pa *patcher) prepareBreakpoints(m *image, p *process) {
 			return
 		}
 	}
-	o.breakpointPolicy.unknown = o.breakpointPolicy.sparse != 0
-	o.rare = max(o.rare, 2*o.breakpointPolicy.rare) // system calls are the only preemption points left
+	o.breakpointPolicy.noLineTable = o.breakpointPolicy.syncLineOdds != 0
+	o.callOdds = max(o.callOdds, 2*o.breakpointPolicy.hitOdds) // system calls are the only preemption points left
 }
 
 // protectCode makes the program's own code non-executable, so that each chunk gets its breakpoints when it first runs.
 // Small ranges and partial pages get theirs at once. It is called at the start of main.main.
 func (pa *patcher) protectCode(t *thread) {
-	p := t.of
+	p := t.proc
 	for _, own := range p.functions().ownCode() {
-		pages := addresses{(own.from + pageSize - 1) &^ (pageSize - 1), own.to &^ (pageSize - 1)}
+		pages := addressRange{(own.from + pageSize - 1) &^ (pageSize - 1), own.to &^ (pageSize - 1)}
 		if pages.from+chunkSize > pages.to || !t.protect(pages, syscall.PROT_READ) {
 			pa.setBreakpoints(t, own)
 			continue
 		}
 		p.breakpoints.protected = append(p.breakpoints.protected, pages)
-		pa.setBreakpoints(t, addresses{own.from, pages.from})
-		pa.setBreakpoints(t, addresses{pages.to, own.to})
+		pa.setBreakpoints(t, addressRange{own.from, pages.from})
+		pa.setBreakpoints(t, addressRange{pages.to, own.to})
 	}
 }
 
-func (t *thread) protect(pages addresses, protection uint64) bool {
-	return t.execute(syscall.SYS_MPROTECT, pages.from, pages.to-pages.from, protection)
+func (t *thread) protect(pages addressRange, protection uint64) bool {
+	return t.injectCall(syscall.SYS_MPROTECT, pages.from, pages.to-pages.from, protection)
 }
 
-// faulted checks whether thread t stopped at a fault in code that protectCode made non-executable. If so, it sets the
+// handleFault checks whether thread t stopped at a fault in code that protectCode made non-executable. If so, it sets the
 // breakpoints in that chunk and makes it executable. It reports whether it has handled the stop.
-func (pa *patcher) faulted(t *thread, status int) bool {
-	b := &t.of.breakpoints
+func (pa *patcher) handleFault(t *thread, status int) bool {
+	b := &t.proc.breakpoints
 	if status != int(syscall.SIGSEGV) || len(b.protected) == 0 || syscall.PtraceGetRegs(t.id, &t.regs) != nil {
 		return false
 	}
 	at := faultAddress(t.id)
-	i := slices.IndexFunc(b.protected, func(r addresses) bool { return r.from <= at && at < r.to })
+	i := slices.IndexFunc(b.protected, func(r addressRange) bool { return r.from <= at && at < r.to })
 	if i < 0 {
 		return false
 	}
 	all, first := b.protected[i], at&^(chunkSize-1)
-	chunk := addresses{max(first, all.from), min(first+chunkSize, all.to)}
-	b.protected = slices.Replace(b.protected, i, i+1, addresses{all.from, chunk.from}, addresses{chunk.to, all.to})
+	chunk := addressRange{max(first, all.from), min(first+chunkSize, all.to)}
+	b.protected = slices.Replace(b.protected, i, i+1, addressRange{all.from, chunk.from}, addressRange{chunk.to, all.to})
 	pa.setBreakpoints(t, chunk)
 	return t.protect(chunk, syscall.PROT_READ|syscall.PROT_EXEC)
 }
 
 // setBreakpoints sets the counters of flag loops, and the breakpoints that the seed chooses, in a range of code.
-func (pa *patcher) setBreakpoints(t *thread, r addresses) {
-	p, code, changed := t.of, make([]byte, r.to-r.from), false
+func (pa *patcher) setBreakpoints(t *thread, r addressRange) {
+	p, code, changed := t.proc, make([]byte, r.to-r.from), false
 	if p.functions() == nil || !readMemory(p.id, r.from, code) { // a forked process has no table
 		return
 	}
 	for f := range p.functions().within(r) {
 		from, to := max(f.entry, r.from), min(f.end, r.to)
 		original := f.code()
-		if !f.own() || original == nil || !bytes.Equal(original[from-f.entry:to-f.entry], code[from-r.from:to-r.from]) {
+		if !f.isUserCode() || original == nil || !bytes.Equal(original[from-f.entry:to-f.entry], code[from-r.from:to-r.from]) {
 			continue // a mocking library may have patched it
 		}
-		if pa.orders.breakpointPolicy.sparse != 0 {
+		if pa.orders.breakpointPolicy.syncLineOdds != 0 {
 			for _, l := range f.lines() {
-				if from <= l.at && l.at < to && pa.chooses(l) {
+				if from <= l.at && l.at < to && pa.selectsLine(l) {
 					p.breakpoints.at[l.at] = &breakpoint{line: l}
 					code[l.at-r.from], changed = int3, true
 				}
 			}
 		}
-		for _, c := range p.addCounters(t, f, addresses{from, to}) {
+		for _, c := range p.addCounters(t, f, addressRange{from, to}) {
 			copy(code[c.at-r.from:], c.jump)
 			changed = true
 		}
@@ -113,19 +113,19 @@ func (pa *patcher) setBreakpoints(t *thread, r addresses) {
 	}
 }
 
-// chooses reports whether the seed selects line l for a breakpoint. Each line is decided independently of the others.
-func (pa *patcher) chooses(l line) bool {
+// selectsLine reports whether the seed selects line l for a breakpoint. Each line is decided independently of the others.
+func (pa *patcher) selectsLine(l line) bool {
 	policy := &pa.orders.breakpointPolicy
-	odds := policy.sparse
+	odds := policy.syncLineOdds
 	if !l.syncs {
-		odds *= policy.plain
+		odds *= policy.plainLineFactor
 	}
 	return mix(mix(pa.mode.seed)+l.key)%uint64(odds) == 0
 }
 
 // writeCode writes to the program's code, like poke, but is faster for many bytes.
 func (t *thread) writeCode(at uint64, code []byte) {
-	if memory, err := os.OpenFile(fmt.Sprintf("/proc/%d/mem", t.of.id), os.O_WRONLY, 0); err == nil {
+	if memory, err := os.OpenFile(fmt.Sprintf("/proc/%d/mem", t.proc.id), os.O_WRONLY, 0); err == nil {
 		defer memory.Close()
 		if _, err := memory.WriteAt(code, int64(at)); err == nil {
 			return

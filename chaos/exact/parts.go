@@ -9,9 +9,9 @@ import "time"
 func newScheduler(c *clock, o Options) *scheduler {
 	light := o.Light && !o.Orders
 	m := &mode{seed: o.Seed, sealed: o.Sealed, fakePID: o.FakePID, calm: o.Calm || o.Sealed, wantsLight: light,
-		observes: !light}
+		full: !light}
 	sc := &scheduler{mode: m, clock: c, procs: new(processTable), progress: new(progress), warnings: new(warnings),
-		journal: &journal{clock: c, to: o.Journal}, orders: new(orders), idle: new(idle)}
+		journal: &journal{clock: c, to: o.Journal}, orders: new(orders), idle: new(idlePeriod)}
 	if o.Orders {
 		*sc.orders = newOrders(o)
 	}
@@ -21,7 +21,7 @@ func newScheduler(c *clock, o Options) *scheduler {
 	if light {
 		c.pace = lightPace
 	}
-	c.called()
+	c.resetAtCall()
 
 	sc.addKernelParts(o)
 	sc.addGoParts(o)
@@ -45,11 +45,11 @@ func (sc *scheduler) addKernelParts(o Options) {
 		network: sc.network}
 	sc.emulator = &emulator{mode: m, clock: c, orders: sc.orders, queue: sc.queue, sysmon: sc.sysmon,
 		futexes: sc.futexes, network: sc.network, poller: sc.poller, signals: sc.signals, lifecycle: sc.lifecycle}
-	sc.light = &light{clock: c, procs: sc.procs, warnings: sc.warnings, queue: sc.queue, poller: sc.poller,
+	sc.light = &lightRunner{clock: c, procs: sc.procs, warnings: sc.warnings, queue: sc.queue, poller: sc.poller,
 		lifecycle: sc.lifecycle, emulator: sc.emulator}
 
 	sc.files = &fileClock{clock: c, procs: sc.procs}
-	sc.observed = &callAuditor{mode: m, procs: sc.procs, progress: sc.progress, warnings: sc.warnings,
+	sc.auditor = &callAuditor{mode: m, procs: sc.procs, progress: sc.progress, warnings: sc.warnings,
 		external: sc.external, files: sc.files}
 	sc.observation = &observation{progress: sc.progress, files: sc.files, observer: o.Observer}
 }
@@ -59,23 +59,23 @@ func (sc *scheduler) addKernelParts(o Options) {
 func (sc *scheduler) addGoParts(o Options) {
 	m, c := sc.mode, sc.clock
 	sc.patcher = &patcher{mode: m, orders: sc.orders}
-	sc.stepper = &stepper{progress: sc.progress, lifecycle: sc.lifecycle, patcher: sc.patcher, dispatch: sc.stopped}
-	sc.spins = &spinner{mode: m, clock: c, procs: sc.procs, progress: sc.progress, journal: sc.journal,
+	sc.stepper = &stepper{progress: sc.progress, lifecycle: sc.lifecycle, patcher: sc.patcher, dispatch: sc.handleStop}
+	sc.spins = &spinDetector{mode: m, clock: c, procs: sc.procs, progress: sc.progress, journal: sc.journal,
 		warnings: sc.warnings, queue: sc.queue, sysmon: sc.sysmon, stepper: sc.stepper}
-	sc.tests = &tests{mode: m, clock: c, procs: sc.procs, progress: sc.progress, journal: sc.journal, orders: sc.orders,
+	sc.tests = &testSeeder{mode: m, clock: c, procs: sc.procs, progress: sc.progress, journal: sc.journal, orders: sc.orders,
 		laps: &sc.spins.laps, queue: sc.queue, wanted: o.Tests}
 	sc.explorer = &explorer{clock: c, progress: sc.progress, journal: sc.journal, orders: sc.orders, queue: sc.queue,
 		sysmon: sc.sysmon, emulator: sc.emulator, stepper: sc.stepper, tests: sc.tests}
 
-	sc.hang = &hangs{clock: c, procs: sc.procs, progress: sc.progress, orders: sc.orders, idle: sc.idle,
+	sc.hangs = &hangDetector{clock: c, procs: sc.procs, progress: sc.progress, orders: sc.orders, idle: sc.idle,
 		queue: sc.queue, sysmon: sc.sysmon, external: sc.external, network: sc.network, lifecycle: sc.lifecycle,
-		tests: sc.tests, detects: o.Deadlocks}
+		tests: sc.tests, detectsDeadlocks: o.Deadlocks}
 	if o.Limit > 0 {
-		sc.hang.limit = time.Now().Add(o.Limit)
+		sc.hangs.limit = time.Now().Add(o.Limit)
 	}
-	sc.leaks = &leakCheck{progress: sc.progress, tests: sc.tests, hang: sc.hang, wanted: o.Leaks}
+	sc.leaks = &leakCheck{progress: sc.progress, tests: sc.tests, hang: sc.hangs, wanted: o.Leaks}
 
 	sc.loader = &loader{mode: m, clock: c, procs: sc.procs, warnings: sc.warnings, orders: sc.orders,
 		network: sc.network, lifecycle: sc.lifecycle, observation: sc.observation, patcher: sc.patcher, tests: sc.tests,
-		hang: sc.hang, leaks: sc.leaks, light: sc.light}
+		hang: sc.hangs, leaks: sc.leaks, light: sc.light}
 }

@@ -18,26 +18,26 @@ type poller struct {
 	network  *network
 }
 
-// poll handles a thread that waits for descriptors, or for a signal in sigtimedwait.
-func (pl *poller) poll(t *thread) {
-	pl.network.lookForBurst(t.of)
-	pl.clock.pass(pollTakes)
-	t.until = pl.pollEnds(t)
-	if t.until == pl.clock.now() && t.inspects() { // Go polls like this after it has stopped the world, usually for garbage collection
-		pl.clock.pass(collectTakes)
+// handle handles a thread that waits for descriptors, or for a signal in sigtimedwait.
+func (pl *poller) handle(t *thread) {
+	pl.network.checkBurst(t.proc)
+	pl.clock.advance(pollCost)
+	t.deadline = pl.pollDeadline(t)
+	if t.deadline == pl.clock.now() && t.inSystemStack() { // Go polls like this after it has stopped the world, usually for garbage collection
+		pl.clock.advance(gcCost)
 		if !pl.mode.sealed { // a process may map far more than its heap, and one clock serves all processes
-			pl.clock.pass(t.of.grown() * collectGrows)
+			pl.clock.advance(t.proc.memoryGrowth() * gcCostPerMiB)
 		}
 		return
 	}
-	if t.until > pl.clock.now() || t.until == 0 {
+	if t.deadline > pl.clock.now() || t.deadline == 0 {
 		t.saveSets()
 		pl.probe(t)
 	}
 }
 
-// pollEnds returns the virtual deadline of the thread's poll, or 0 if it has none.
-func (pl *poller) pollEnds(t *thread) uint64 {
+// pollDeadline returns the virtual deadline of the thread's poll, or 0 if it has none.
+func (pl *poller) pollDeadline(t *thread) uint64 {
 	now := pl.clock.now()
 	milliseconds := func(n uint64) uint64 {
 		if int32(n) < 0 {
@@ -50,7 +50,7 @@ func (pl *poller) pollEnds(t *thread) uint64 {
 			return 0
 		}
 		span, _ := readTimespec(t, at)
-		return deadline(now + span)
+		return toDeadline(now + span)
 	}
 	switch t.call() {
 	case syscall.SYS_POLL:
@@ -61,10 +61,10 @@ func (pl *poller) pollEnds(t *thread) uint64 {
 		return pointer(t.argument(4))
 	case syscall.SYS_SELECT: // its timeout has microseconds
 		at := t.argument(4)
-		if at == 0 || t.of.pointer(at) >= never/1_000_000_000 {
+		if at == 0 || t.proc.word(at) >= never/1_000_000_000 {
 			return 0
 		}
-		return deadline(now + t.of.pointer(at)*1e9 + t.of.pointer(at+8)*1e3)
+		return toDeadline(now + t.proc.word(at)*1e9 + t.proc.word(at+8)*1e3)
 	case sysEpollPwait2:
 		return pointer(t.argument(3))
 	default:
@@ -78,74 +78,74 @@ func (pl *poller) probe(t *thread) {
 		pl.pollDirectly(t)
 		return
 	}
-	before, first := t.regs, !t.polls
+	before, first := t.regs, !t.polling
 	switch t.call() {
 	case syscall.SYS_POLL:
 		t.regs.Rdx = 0
 	case syscall.SYS_PPOLL, syscall.SYS_RT_SIGTIMEDWAIT:
-		t.regs.Rdx = zeroSpan
+		t.regs.Rdx = zeroTimespec
 	case syscall.SYS_SELECT, syscall.SYS_PSELECT6:
-		t.regs.R8 = zeroSpan
+		t.regs.R8 = zeroTimespec
 	case sysEpollPwait2:
-		t.regs.R10 = zeroSpan
+		t.regs.R10 = zeroTimespec
 	default:
 		t.regs.R10 = 0
 	}
-	t.changed, t.toEnd, t.polls = true, true, true
-	t.after = func() {
-		n, interrupted := int64(t.regs.Rax), t.inCall()
+	t.regsDirty, t.stopAtReturn, t.polling = true, true, true
+	t.onReturn = func() {
+		n, interrupted := int64(t.regs.Rax), t.interruptedInCall()
 		t.regs = before
 		if interrupted { // the kernel's code for a restart must not reach the program
 			n = -int64(syscall.EINTR)
 		}
 		if n != 0 && (t.call() != syscall.SYS_RT_SIGTIMEDWAIT || n != -int64(syscall.EAGAIN)) {
 			reportRemainder(t, pl.clock.now())
-			t.until, t.polls = 0, false
+			t.deadline, t.polling = 0, false
 			t.answer(n)
 			return
 		}
-		t.writeSets(t.sets)
-		t.seen = pl.progress.moves
-		pl.queue.wait(t.until)
+		t.writeSets(t.selectSets)
+		t.polledAt = pl.progress.resumes
+		pl.queue.wait(t.deadline)
 		if first {
-			pl.sysmon.replace(t)
+			pl.sysmon.handOffIfGoroutine(t)
 		}
 	}
 }
 
-// ask takes a thread that is waiting for file descriptors off the wait list, and makes it poll them again.
-func (pl *poller) ask(t *thread) {
+// pollAgain takes a thread that is waiting for file descriptors off the wait list, and makes it poll them again.
+func (pl *poller) pollAgain(t *thread) {
 	pl.queue.waiting = without(pl.queue.waiting, t)
 	if pl.mode.untraced {
-		pl.queue.holder = t
-		pl.lookNow(t)
+		pl.queue.current = t
+		pl.pollInTracer(t)
 		return
 	}
 	if pl.pollsDirectly(t) {
-		t.since, pl.progress.stepped = pl.clock.now(), false
+		t.scheduledAt, pl.progress.invisibleStop = pl.clock.now(), false
 		pl.pollDirectly(t)
 		return
 	}
 	t.repeat(t.regs, func() { pl.probe(t) })
-	pl.queue.holder = t
+	pl.queue.current = t
 }
 
 // saveSets keeps the three descriptor sets of select, which each probe overwrites.
 func (t *thread) saveSets() {
 	const most = 1 << 20 // limit on the number of descriptors in a set
-	t.sets = nil
+	t.selectSets = nil
 	if t.call() == syscall.SYS_SELECT || t.call() == syscall.SYS_PSELECT6 {
 		size := int(min(uint32(t.argument(0)), most)+63) / 64 * 8
-		t.sets = make([]byte, 3*size)
+		t.selectSets = make([]byte, 3*size)
 		for i := range 3 {
-			_ = readMemory(t.of.id, t.argument(1+i), t.sets[i*size:][:size]) // a set may be null
+			_ = readMemory(t.proc.id, t.argument(1+i), t.selectSets[i*size:][:size]) // a set may be null
 		}
 	}
 }
 
 func (t *thread) writeSets(sets []byte) {
 	for i, size := 0, len(sets)/3; i < 3 && size > 0; i++ {
-		_ = writeMemory(t.of.id, t.argument(1+i), sets[i*size:][:size]) // a set may be null
+		_ = writeMemory(t.proc.id, t.argument(1+i), sets[i*size:][:size]) // a set may be null
 	}
 }
 
@@ -156,9 +156,9 @@ func (t *thread) pollTimedOut() {
 		t.fail(syscall.EAGAIN)
 		return
 	case syscall.SYS_SELECT:
-		_ = writeMemory(t.of.id, t.argument(4), timespec(0))
+		_ = writeMemory(t.proc.id, t.argument(4), timespec(0))
 	}
-	t.writeSets(make([]byte, len(t.sets)))
+	t.writeSets(make([]byte, len(t.selectSets)))
 	t.answer(0)
 }
 
@@ -171,26 +171,26 @@ func (pl *poller) pollsDirectly(t *thread) bool {
 // pollDirectly replaces scheduler.probe for a thread for which pollsDirectly is true: the tracer itself checks whether
 // the thread's descriptors are ready.
 func (pl *poller) pollDirectly(t *thread) {
-	first := !t.polls
-	pl.queue.holder = t
-	pl.network.awaitDelivery(t.of)
-	if pl.lookNow(t); pl.queue.holder != t && first {
-		pl.sysmon.replace(t)
+	first := !t.polling
+	pl.queue.current = t
+	pl.network.awaitDelivery(t.proc)
+	if pl.pollInTracer(t); pl.queue.current != t && first {
+		pl.sysmon.handOffIfGoroutine(t)
 	}
 }
 
-// lookNow handles a thread's epoll wait by polling without blocking. It answers the call if a descriptor is ready, the
+// pollInTracer handles a thread's epoll wait by polling without blocking. It answers the call if a descriptor is ready, the
 // poll fails or the timeout has expired, and otherwise deschedules the thread.
-func (pl *poller) lookNow(t *thread) {
-	n, err := pollNow(t.of.id, int(t.argument(0)), t.argument(1), int(t.argument(2)))
+func (pl *poller) pollInTracer(t *thread) {
+	n, err := pollNow(t.proc.id, int(t.argument(0)), t.argument(1), int(t.argument(2)))
 	if e := syscall.Errno(0); errors.As(err, &e) && e != syscall.EINTR {
 		n = -int64(e)
 	}
-	if n != 0 || t.until != 0 && t.until <= pl.clock.now() {
-		t.until, t.polls = 0, false
+	if n != 0 || t.deadline != 0 && t.deadline <= pl.clock.now() {
+		t.deadline, t.polling = 0, false
 		t.answer(n)
 		return
 	}
-	t.polls, t.seen = true, pl.progress.moves
-	pl.queue.wait(t.until)
+	t.polling, t.polledAt = true, pl.progress.resumes
+	pl.queue.wait(t.deadline)
 }

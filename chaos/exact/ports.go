@@ -17,12 +17,12 @@ const (
 
 type portNumbers struct {
 	next     uint16
-	seen     map[uint16]uint16 // virtual port by real port
+	virtual  map[uint16]uint16 // virtual port by real port
 	real     map[uint16]uint16 // real port by virtual port
-	demanded map[uint16]bool   // the program asked for this port explicitly
-	// known is the set of ports that the program has bound, or that were already checked for a listener outside the
+	explicit map[uint16]bool   // the program asked for this port explicitly
+	// checked is the set of ports that the program has bound, or that were already checked for a listener outside the
 	// run.
-	known map[uint16]bool
+	checked map[uint16]bool
 	// owner maps a real port to the socket that got it from bind, so that a later connect on that socket keeps its
 	// virtual port.
 	owner map[uint16]socket
@@ -32,51 +32,51 @@ type portNumbers struct {
 type socket struct{ process, fd int }
 
 func newPortNumbers(seed uint64) portNumbers {
-	return portNumbers{next: uint16(firstPort + mix(seed)%(lastPort-firstPort)), seen: map[uint16]uint16{}, real: map[uint16]uint16{},
-		demanded: map[uint16]bool{}, known: map[uint16]bool{}, owner: map[uint16]socket{}}
+	return portNumbers{next: uint16(firstPort + mix(seed)%(lastPort-firstPort)), virtual: map[uint16]uint16{}, real: map[uint16]uint16{},
+		explicit: map[uint16]bool{}, checked: map[uint16]bool{}, owner: map[uint16]socket{}}
 }
 
-// choose assigns the next virtual port number to a port that the kernel has just chosen.
-func (p *portNumbers) choose(real uint16) uint16 {
+// allocate assigns the next virtual port number to a port that the kernel has just chosen.
+func (p *portNumbers) allocate(real uint16) uint16 {
 	for {
 		p.next++
 		if p.next > lastPort {
 			p.next = firstPort
 		}
-		if !p.demanded[p.next] {
+		if !p.explicit[p.next] {
 			break
 		}
 	}
-	p.seen[real], p.real[p.next] = p.next, real
+	p.virtual[real], p.real[p.next] = p.next, real
 	return p.next
 }
 
-// show returns the port number that the program sees for a real port. It assigns a virtual number to a new port, unless
+// toVirtual returns the port number that the program sees for a real port. It assigns a virtual number to a new port, unless
 // the program asked for that port explicitly.
-func (p *portNumbers) show(real uint16) uint16 {
-	if seen, ok := p.seen[real]; ok {
+func (p *portNumbers) toVirtual(real uint16) uint16 {
+	if seen, ok := p.virtual[real]; ok {
 		return seen
 	}
-	if real == 0 || p.demanded[real] {
+	if real == 0 || p.explicit[real] {
 		return real
 	}
-	return p.choose(real)
+	return p.allocate(real)
 }
 
-// find returns the real port for a port number that the program uses. A number that is not virtual is returned
+// toReal returns the real port for a port number that the program uses. A number that is not virtual is returned
 // unchanged, and recorded in p.demanded.
-func (p *portNumbers) find(seen uint16) uint16 {
+func (p *portNumbers) toReal(seen uint16) uint16 {
 	if real, ok := p.real[seen]; ok {
 		return real
 	}
-	p.demanded[seen] = true
+	p.explicit[seen] = true
 	return seen
 }
 
-// names handles bind, connect or sendto, whose socket address is at the address at. It replaces a virtual port by the
+// handleAddress handles bind, connect or sendto, whose socket address is at the address at. It replaces a virtual port by the
 // real one for the duration of the call, and detects communication with programs outside the run. A sealed run has no
 // virtual ports (see assignPort).
-func (nw *network) names(t *thread, at, size uint64) {
+func (nw *network) handleAddress(t *thread, at, size uint64) {
 	port, here, ok := portAt(t, at)
 	if ok && nw.mode.sealed {
 		if t.call() != syscall.SYS_SENDTO {
@@ -86,31 +86,31 @@ func (nw *network) names(t *thread, at, size uint64) {
 	}
 	nw.listens = nw.listens || t.call() == syscall.SYS_BIND
 	if !ok {
-		nw.namesPath(t, at, size)
+		nw.handleUnixAddress(t, at, size)
 		return
 	}
 	call := t.call()
 	if port != 0 {
-		if (here || call == syscall.SYS_BIND) && nw.neighbourAt(t, port) {
-			nw.external.meetNeighbour()
+		if (here || call == syscall.SYS_BIND) && nw.hasLocalPeer(t, port) {
+			nw.external.noteLocalPeer()
 		}
-		setPort(t, at, nw.ports.find(port))
+		setPort(t, at, nw.ports.toReal(port))
 	}
-	abroad, outside := call != syscall.SYS_BIND && !here, nw.external.outside
+	abroad, outside := call != syscall.SYS_BIND && !here, nw.external.realTimeIdle
 	if nw.private {
 		nw.reachedOut, abroad = nw.reachedOut || !here, false
 	}
-	nw.external.outside = outside || abroad
-	t.toEnd, t.after = true, func() {
+	nw.external.realTimeIdle = outside || abroad
+	t.stopAtReturn, t.onReturn = true, func() {
 		setPort(t, at, port)
 		switch {
 		case abroad && unreachable(-int64(t.regs.Rax)):
-			nw.external.outside = outside
+			nw.external.realTimeIdle = outside
 		case abroad:
 			nw.warnings.add("it talked to another host")
 		}
 		if call == syscall.SYS_CONNECT || call == syscall.SYS_BIND && port == 0 {
-			nw.learn(t)
+			nw.mapEphemeralPort(t)
 		}
 	}
 }
@@ -120,28 +120,28 @@ func unreachable(e int64) bool {
 	return slices.Contains([]syscall.Errno{syscall.ENETUNREACH, syscall.EADDRNOTAVAIL, syscall.EAFNOSUPPORT, syscall.EINVAL, syscall.EACCES, syscall.EPERM}, syscall.Errno(e))
 }
 
-// learn assigns a virtual number to the port that the kernel chose for a socket in bind or connect.
-func (nw *network) learn(t *thread) {
-	result, owner, binds := t.regs, socket{t.of.id, int(t.argument(0))}, t.call() == syscall.SYS_BIND
+// mapEphemeralPort assigns a virtual number to the port that the kernel chose for a socket in bind or connect.
+func (nw *network) mapEphemeralPort(t *thread) {
+	result, owner, binds := t.regs, socket{t.proc.id, int(t.argument(0))}, t.call() == syscall.SYS_BIND
 	if int64(result.Rax) < 0 && syscall.Errno(-result.Rax) != syscall.EINPROGRESS {
 		return
 	}
 	if !binds {
-		t.of.connected(t.argument(0))
+		t.proc.addConnection(t.argument(0))
 	}
 	const size = scratchArea + 128
-	_ = writeMemory(t.of.id, size, []byte{128, 0, 0, 0})
+	_ = writeMemory(t.proc.id, size, []byte{128, 0, 0, 0})
 	ask := result
 	ask.Orig_rax, ask.Rsi, ask.Rdx = syscall.SYS_GETSOCKNAME, scratchArea, size
 	t.repeat(ask, func() {
-		t.toEnd = true
-		t.after = func() {
+		t.stopAtReturn = true
+		t.onReturn = func() {
 			if port, _, ok := portAt(t, scratchArea); ok && (binds || nw.ports.owner[port] != owner) {
 				delete(nw.ports.owner, port)
 				if binds {
 					nw.ports.owner[port] = owner
 				}
-				nw.ports.choose(port)
+				nw.ports.allocate(port)
 			}
 			t.regs = result
 			t.answer(int64(result.Rax))
@@ -155,33 +155,33 @@ func (nw *network) rewritePort(t *thread, at uint64) {
 	if at == 0 || nw.mode.sealed {
 		return
 	}
-	t.toEnd = true
-	t.after = func() {
+	t.stopAtReturn = true
+	t.onReturn = func() {
 		if int64(t.regs.Rax) < 0 {
 			return
 		}
 		if port, _, ok := portAt(t, at); ok {
 			if t.call() == syscall.SYS_ACCEPT || t.call() == syscall.SYS_ACCEPT4 {
-				nw.accepted(t, port)
+				nw.noteAccept(t, port)
 			}
-			setPort(t, at, nw.ports.show(port))
+			setPort(t, at, nw.ports.toVirtual(port))
 		}
 	}
 }
 
-// accepted records a connection that the thread has accepted from the given real port. If the port is not one of the
+// noteAccept records a connection that the thread has accepted from the given real port. If the port is not one of the
 // program's and the network is not private, it notes that the peer is outside the run.
-func (nw *network) accepted(t *thread, port uint16) {
-	t.of.connected(t.regs.Rax)
-	if _, ours := nw.ports.seen[port]; !ours && !nw.ports.demanded[port] && !nw.private {
-		nw.external.meetNeighbour()
+func (nw *network) noteAccept(t *thread, port uint16) {
+	t.proc.addConnection(t.regs.Rax)
+	if _, ours := nw.ports.virtual[port]; !ours && !nw.ports.explicit[port] && !nw.private {
+		nw.external.noteLocalPeer()
 	}
 }
 
 // portAt reads the port from a socket address, and reports whether the address is local. ok is false if it has no port.
 func portAt(t *thread, at uint64) (port uint16, here, ok bool) {
 	var address [28]byte // struct sockaddr_in6
-	if !readMemory(t.of.id, at, address[:2]) {
+	if !readMemory(t.proc.id, at, address[:2]) {
 		return 0, false, false
 	}
 	size := 8
@@ -192,12 +192,12 @@ func portAt(t *thread, at uint64) (port uint16, here, ok bool) {
 	default:
 		return 0, false, false
 	}
-	ok = readMemory(t.of.id, at, address[:size])
+	ok = readMemory(t.proc.id, at, address[:size])
 	return binary.BigEndian.Uint16(address[2:]), loopback(address[:]), ok
 }
 
 func setPort(t *thread, at uint64, port uint16) {
-	_ = writeMemory(t.of.id, at+2, binary.BigEndian.AppendUint16(nil, port)) // a read-only address holds a port that the program chose itself
+	_ = writeMemory(t.proc.id, at+2, binary.BigEndian.AppendUint16(nil, port)) // a read-only address holds a port that the program chose itself
 }
 
 // loopback reports whether an address is on this machine only.

@@ -13,40 +13,40 @@ import (
 
 // processTable lists the live processes of a run.
 type processTable struct {
-	root      *process
-	processes []*process
-	threads   int // number of threads created
-	over      bool
+	root     *process
+	all      []*process
+	threads  int // number of threads created
+	finished bool
 }
 
-// process returns the run's process with an ID, or nil.
-func (pt *processTable) process(id int) *process {
-	if i := slices.IndexFunc(pt.processes, func(p *process) bool { return p.id == id }); i >= 0 {
-		return pt.processes[i]
+// byID returns the run's process with an ID, or nil.
+func (pt *processTable) byID(id int) *process {
+	if i := slices.IndexFunc(pt.all, func(p *process) bool { return p.id == id }); i >= 0 {
+		return pt.all[i]
 	}
 	return nil
 }
 
 // process is one of the program's processes.
 type process struct {
-	id          int
-	threads     []*thread
-	isGo        bool    // it runs a Go program
-	parent      *thread // suspended until this process calls exec or exits (vfork)
-	monitor     monitor
-	mapped      uint64 // bytes of address space that scheduler.place has assigned
-	start       uint64 // its program's entry point
-	entrance    *entrance
-	file        []byte     // the mapped executable; nil until functions is called
-	table       *functions // the function table in file, or nil
-	hooks       map[uint64]*hook
-	paused      bool      // the process is stopped by SIGSTOP
-	parked      []*thread // its runnable threads while it is paused
-	breakpoints breakpoints
-	traffic     traffic
-	memory      uint64 // writable pages when grown was first called
-	sought      bool   // findEntrance has been tried for this program
-	guarded     bool   // breakpoints will stop the next thread that enters a goroutine
+	id               int
+	threads          []*thread
+	isGo             bool    // it runs a Go program
+	vforkParent      *thread // suspended until this process calls exec or exits (vfork)
+	sysmon           sysmonState
+	mapped           uint64 // bytes of address space that scheduler.place has assigned
+	entryPoint       uint64 // its program's entry point
+	switches         *switchPoints
+	file             []byte     // the mapped executable; nil until functions is called
+	table            *functions // the function table in file, or nil
+	hooks            map[uint64]*hook
+	paused           bool      // the process is stopped by SIGSTOP
+	parked           []*thread // its runnable threads while it is paused
+	breakpoints      breakpoints
+	traffic          traffic
+	basePages        uint64 // writable pages when grown was first called
+	switchesSearched bool   // findEntrance has been tried for this program
+	trapsSwitch      bool   // breakpoints will stop the next thread that enters a goroutine
 }
 
 func (p *process) add(t *thread) { p.threads = append(p.threads, t) }
@@ -55,8 +55,8 @@ func (p *process) remove(t *thread) {
 	p.threads = slices.DeleteFunc(p.threads, func(x *thread) bool { return x == t })
 }
 
-// pointer returns the word at an address in the process, or 0 if it cannot be read.
-func (p *process) pointer(at uint64) uint64 {
+// word returns the word at an address in the process, or 0 if it cannot be read.
+func (p *process) word(at uint64) uint64 {
 	var word [8]byte
 	_ = readMemory(p.id, at, word[:]) // it stays 0 then
 	return binary.LittleEndian.Uint64(word[:])
@@ -67,24 +67,24 @@ func (p *process) setWord(at, word uint64) {
 	_ = writeMemory(p.id, at, binary.LittleEndian.AppendUint64(nil, word))
 }
 
-// text reads the beginning of a C string in the process' memory.
-func (p *process) text(at uint64) string {
+// cString reads the beginning of a C string in the process' memory.
+func (p *process) cString(at uint64) string {
 	data := make([]byte, 64)
 	_ = readMemory(p.id, at, data) // a partial read at the end of a mapping is fine
 	text, _, _ := bytes.Cut(data, []byte{0})
 	return string(text)
 }
 
-// grown returns the growth of the process's memory since the first call, in MiB. It does not depend on which pages are
+// memoryGrowth returns the growth of the process's memory since the first call, in MiB. It does not depend on which pages are
 // resident.
-func (p *process) grown() uint64 {
+func (p *process) memoryGrowth() uint64 {
 	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.id))
 	var skip, pages uint64
 	_, _ = fmt.Sscan(string(s), &skip, &skip, &skip, &skip, &skip, &pages)
-	if p.memory == 0 {
-		p.memory = pages
+	if p.basePages == 0 {
+		p.basePages = pages
 	}
-	return (max(pages, p.memory) - p.memory) / (1 << 20 / pageSize)
+	return (max(pages, p.basePages) - p.basePages) / (1 << 20 / pageSize)
 }
 
 // descriptor returns the target of a file descriptor's link in /proc, or "" if it is closed.
@@ -93,8 +93,8 @@ func (p *process) descriptor(fd uint64) string {
 	return to
 }
 
-// descriptors returns the files that a process has open.
-func (p *process) descriptors() (files []string) {
+// openFiles returns the files that a process has open.
+func (p *process) openFiles() (files []string) {
 	for _, fd := range p.openDescriptors() {
 		files = append(files, p.descriptor(fd))
 	}

@@ -32,14 +32,14 @@ var tcpSettings = [][2]string{
 	{"tcp_max_tw_buckets", "0"}, // TIME_WAIT ends by the real clock
 }
 
-// tcpAlarms lists the kernel's TCP counters that become nonzero if data had to wait for a timer or for memory.
-var tcpAlarms = []string{"RetransSegs", "TCPTimeouts", "TCPLossProbes", "TCPWinProbe", "TCPKeepAlive",
+// tcpDelayCounters lists the kernel's TCP counters that become nonzero if data had to wait for a timer or for memory.
+var tcpDelayCounters = []string{"RetransSegs", "TCPTimeouts", "TCPLossProbes", "TCPWinProbe", "TCPKeepAlive",
 	"TCPToZeroWindowAdv", "TCPWantZeroWindowAdv", "TCPMemoryPressures", "TCPAbortOnMemory", "TCPAbortOnTimeout",
 	"PruneCalled", "TCPBacklogDrop", "TCPRcvQDrop", "ListenOverflows", "TCPOFOQueue"}
 
-// makeTCPPrompt configures TCP in the program's new network namespace to deliver data without delay. It must run before
+// disableTCPDelays configures TCP in the program's new network namespace to deliver data without delay. It must run before
 // the program drops the capabilities that this needs.
-func (m *image) makeTCPPrompt() error {
+func (m *image) disableTCPDelays() error {
 	for _, setting := range tcpSettings {
 		path := "/proc/sys/net/ipv4/" + setting[0]
 		_ = writeMemory(m.in.id, scratchArea, []byte(path+"\x00")) // otherwise the call fails
@@ -53,7 +53,7 @@ func (m *image) makeTCPPrompt() error {
 	}
 	fd, err := m.in.call(syscall.SYS_SOCKET, syscall.AF_NETLINK, syscall.SOCK_RAW, syscall.NETLINK_ROUTE)
 	if err == nil {
-		err = m.writeAndClose(fd, quickRoute())
+		err = m.writeAndClose(fd, quickAckRoute())
 	}
 	if err != nil {
 		return fmt.Errorf("change the route to 127.0.0.1 in a network namespace: %w", err)
@@ -70,9 +70,9 @@ func (m *image) writeAndClose(fd uint64, data []byte) error {
 	return err
 }
 
-// quickRoute returns the netlink message for "ip route replace local 127.0.0.1 dev lo quickack 1 initcwnd 1000 initrwnd
+// quickAckRoute returns the netlink message for "ip route replace local 127.0.0.1 dev lo quickack 1 initcwnd 1000 initrwnd
 // 1000".
-func quickRoute() []byte {
+func quickAckRoute() []byte {
 	const quickack, loopback, segments = 15, 1, 1000 // RTAX_QUICKACK; the first interface
 	word := func(n uint32) []byte { return binary.LittleEndian.AppendUint32(nil, n) }
 	attribute := func(kind uint32, value []byte) []byte { return append(word(kind<<16|uint32(4+len(value))), value...) }
@@ -163,7 +163,7 @@ func (nw *network) checkTCP() {
 	found := false
 	for _, f := range []*os.File{w.basic, w.extended} {
 		w.counters(f, len(w.text), func(name string, value uint64) {
-			if found = found || name == "TCPTimeouts"; value > 0 && slices.Contains(tcpAlarms, name) {
+			if found = found || name == "TCPTimeouts"; value > 0 && slices.Contains(tcpDelayCounters, name) {
 				nw.warnings.add(fmt.Sprintf("%s (%s is %d)", warnTCP, name, value))
 			}
 		})
@@ -183,7 +183,7 @@ func (nw *network) assignPort(t *thread) {
 	address := make([]byte, size)
 	port, here, ok := portAt(t, t.argument(1))
 	binds := t.call() == syscall.SYS_BIND
-	if !ok || !here || binds && port != 0 || !readMemory(t.of.id, t.argument(1), address) {
+	if !ok || !here || binds && port != 0 || !readMemory(t.proc.id, t.argument(1), address) {
 		nw.reachedOut = nw.reachedOut || ok && !here
 		return
 	}
@@ -191,9 +191,9 @@ func (nw *network) assignPort(t *thread) {
 	try = func(tries int) {
 		nw.tcp.port = (nw.tcp.port + 1) % count
 		binary.BigEndian.PutUint16(address[2:], first+nw.tcp.port)
-		_ = writeMemory(t.of.id, scratchArea, address) // otherwise the call fails
-		t.regs.Orig_rax, t.regs.Rsi, t.changed, t.toEnd = syscall.SYS_BIND, scratchArea, true, true
-		t.after = func() {
+		_ = writeMemory(t.proc.id, scratchArea, address) // otherwise the call fails
+		t.regs.Orig_rax, t.regs.Rsi, t.regsDirty, t.stopAtReturn = syscall.SYS_BIND, scratchArea, true, true
+		t.onReturn = func() {
 			switch result := int64(t.regs.Rax); {
 			case result == -int64(syscall.EADDRINUSE) && tries < mostTries:
 				t.repeat(before, func() { try(tries + 1) })

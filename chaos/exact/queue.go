@@ -14,7 +14,7 @@ type runQueue struct {
 	procs  *processTable
 	delays *delays
 
-	holder        *thread
+	current       *thread
 	ready         []*thread // runnable threads, in the order in which they became so
 	waiting       []*thread // threads in emulated waits, in the order in which they began
 	blockedInCall []*thread // blocked in the kernel until another thread or an external event wakes them
@@ -28,25 +28,25 @@ func (q *runQueue) pushFront(t *thread) { q.ready = slices.Insert(q.ready, 0, t)
 
 // yield moves the running thread to the end of the run queue.
 func (q *runQueue) yield() {
-	q.push(q.holder)
-	q.holder = nil
+	q.push(q.current)
+	q.current = nil
 }
 
 // wait deschedules the running thread until another thread wakes it, or the virtual clock reaches until.
 func (q *runQueue) wait(until uint64) {
-	t := q.holder
-	t.until = until
+	t := q.current
+	t.deadline = until
 	q.waiting = append(q.waiting, t)
-	q.holder = nil
+	q.current = nil
 }
 
-// woken moves a thread whose wait is over to the ready queue.
-func (q *runQueue) woken(t *thread) {
+// wake moves a thread whose wait is over to the ready queue.
+func (q *runQueue) wake(t *thread) {
 	q.waiting = without(q.waiting, t)
-	t.until, t.futex, t.polls = 0, 0, false
+	t.deadline, t.futex, t.polling = 0, 0, false
 	q.push(t)
-	if m := &t.of.monitor; m.thread == t {
-		m.dozes = false // otherwise it could be queued twice
+	if m := &t.proc.sysmon; m.thread == t {
+		m.parked = false // otherwise it could be queued twice
 	}
 }
 
@@ -54,40 +54,40 @@ func without(from []*thread, t *thread) []*thread {
 	return slices.DeleteFunc(from, func(x *thread) bool { return x == t })
 }
 
-// overdue wakes the threads whose deadlines passed while others were running.
-func (q *runQueue) overdue() {
+// wakeOverdue wakes the threads whose deadlines passed while others were running.
+func (q *runQueue) wakeOverdue() {
 	for {
-		t := q.first()
-		if t == nil || t.until > q.clock.now() {
+		t := q.earliest()
+		if t == nil || t.deadline > q.clock.now() {
 			return
 		}
-		q.expired(t)
+		q.timeOut(t)
 	}
 }
 
-// first returns the waiting thread with the earliest deadline, or nil.
-func (q *runQueue) first() *thread {
+// earliest returns the waiting thread with the earliest deadline, or nil.
+func (q *runQueue) earliest() *thread {
 	var first *thread
 	for _, t := range q.waiting {
-		if t.until != 0 && (first == nil || t.until < first.until) {
+		if t.deadline != 0 && (first == nil || t.deadline < first.deadline) {
 			first = t
 		}
 	}
 	return first
 }
 
-// expired wakes a thread whose deadline has passed.
-func (q *runQueue) expired(t *thread) {
+// timeOut wakes a thread whose deadline has passed.
+func (q *runQueue) timeOut(t *thread) {
 	switch {
-	case t.held || t.resting: // it has no call to answer
-		q.bookDelays()
-		t.held, t.resting, t.rank = false, false, 0
+	case t.held || t.awaitsTest: // it has no call to answer
+		q.accountDelays()
+		t.held, t.awaitsTest, t.rank = false, false, 0
 	case t.futex != 0:
 		t.fail(syscall.ETIMEDOUT)
-	case t.polls:
+	case t.polling:
 		t.pollTimedOut()
 	default:
 		t.answer(0)
 	}
-	q.woken(t)
+	q.wake(t)
 }

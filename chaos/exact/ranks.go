@@ -9,7 +9,7 @@ package exact
 // that change at a rate that the seed chooses.
 
 // rankedPolicy is the breakpoint policy of the seeds that schedule goroutines by rank.
-var rankedPolicy = breakpointPolicy{sparse: 1, plain: 32, rare: 1, ranked: true}
+var rankedPolicy = breakpointPolicy{syncLineOdds: 1, plainLineFactor: 32, hitOdds: 1, ranked: true}
 
 // rank returns the rank of goroutine g, which has hit a breakpoint. It chooses a new random rank at the first hit, and
 // at some later ones.

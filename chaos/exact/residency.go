@@ -36,9 +36,9 @@ type scanRegion struct{ Start, End, Categories uint64 }
 // setMemoryMerge is the option PR_SET_MEMORY_MERGE of prctl.
 const setMemoryMerge = 67
 
-// keepPagesApart turns transparent huge pages and samepage merging (KSM) off for the program and its descendants. With
+// disablePageMerging turns transparent huge pages and samepage merging (KSM) off for the program and its descendants. With
 // either, the host decides which pages are private and which map the zero page.
-func (m *image) keepPagesApart() error {
+func (m *image) disablePageMerging() error {
 	_, _ = m.in.call(syscall.SYS_PRCTL, setMemoryMerge, 0, 0, 0, 0) // a kernel without the option has nothing to undo
 
 	const setTHPDisable = 41
@@ -67,7 +67,7 @@ func (t *thread) answerMincore() {
 	to, pages := t.argument(2), (t.argument(1)+pageSize-1)/pageSize
 	resident := bytes.Repeat([]byte{1}, int(min(pages, batch)))
 	for done := uint64(0); done < pages; done += batch {
-		if !writeMemory(t.of.id, to+done, resident[:min(pages-done, batch)]) {
+		if !writeMemory(t.proc.id, to+done, resident[:min(pages-done, batch)]) {
 			t.fail(syscall.EFAULT)
 			return
 		}
@@ -79,7 +79,7 @@ func (t *thread) answerMincore() {
 func (t *thread) answerScan() {
 	var q scanRequest
 	at, data := t.argument(2), make([]byte, binary.Size(q))
-	if !readMemory(t.of.id, at, data) {
+	if !readMemory(t.proc.id, at, data) {
 		return // the kernel reports the bad address
 	}
 	_, _ = binary.Decode(data, binary.LittleEndian, &q) // data has the size of q
@@ -92,7 +92,7 @@ func (t *thread) answerScan() {
 		q.WalkEnd = q.Start + q.MaxPages*pageSize
 	}
 	region := scanRegion{Start: q.Start, End: q.WalkEnd, Categories: q.Returned & pageIsPresent}
-	if !t.of.writeStruct(q.Regions, region) || !t.of.writeStruct(at, q) {
+	if !t.proc.writeStruct(q.Regions, region) || !t.proc.writeStruct(at, q) {
 		t.fail(syscall.EFAULT)
 		return
 	}

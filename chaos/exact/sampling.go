@@ -18,9 +18,9 @@ const (
 	samplingCode = codePage + pageSize/2
 )
 
-// quietSampling patches the clock reads in runtime.casgstatus to use code that does not advance the virtual clock for
+// patchLatencySampling patches the clock reads in runtime.casgstatus to use code that does not advance the virtual clock for
 // the first freeSamples reads. It leaves them alone if their machine code is not as expected.
-func (p *process) quietSampling() {
+func (p *process) patchLatencySampling() {
 	table := p.functions()
 	f, found := table.named("runtime.casgstatus")
 	nanotime, reads := table.named("runtime.nanotime1")

@@ -18,7 +18,7 @@ type scheduler struct {
 	journal     *journal
 	warnings    *warnings
 	orders      *orders
-	idle        *idle
+	idle        *idlePeriod
 	queue       *runQueue
 	sysmon      *sysmonDriver
 	external    *externalWaits
@@ -29,81 +29,81 @@ type scheduler struct {
 	lifecycle   *lifecycle
 	emulator    *emulator
 	files       *fileClock
-	observed    *callAuditor
+	auditor     *callAuditor
 	observation *observation
 	patcher     *patcher
 	stepper     *stepper
-	spins       *spinner
-	tests       *tests
+	spins       *spinDetector
+	tests       *testSeeder
 	explorer    *explorer
-	hang        *hangs
+	hangs       *hangDetector
 	leaks       *leakCheck
-	light       *light
+	light       *lightRunner
 	loader      *loader
 }
 
-// pass is the scheduler's main loop. It runs the threads until the program exits.
-func (sc *scheduler) pass() {
-	for sc.hang.enforceLimit(); !sc.procs.over; sc.hang.enforceLimit() {
-		sc.signals.setxidPending = slices.DeleteFunc(sc.signals.setxidPending, sc.signals.rouse)
-		if sc.queue.holder == nil {
-			sc.next()
+// loop is the scheduler's main loop. It runs the threads until the program exits.
+func (sc *scheduler) loop() {
+	for sc.hangs.enforceLimit(); !sc.procs.finished; sc.hangs.enforceLimit() {
+		sc.signals.setxidPending = slices.DeleteFunc(sc.signals.setxidPending, sc.signals.interruptWait)
+		if sc.queue.current == nil {
+			sc.scheduleNext()
 			continue
 		}
-		t := sc.queue.holder
-		status, ended, blocked := sc.run(t)
+		t := sc.queue.current
+		status, ended, blocked := sc.runUntilStop(t)
 		switch {
 		case ended:
-			sc.lifecycle.ended(t)
+			sc.lifecycle.threadExited(t)
 		case blocked:
-			sc.leave(t)
+			sc.descheduleBlocked(t)
 		default:
-			sc.stopped(t, status)
+			sc.handleStop(t, status)
 		}
-		if sc.lifecycle.mayReturn() && !sc.procs.over {
-			sc.lifecycle.settle()
+		if sc.lifecycle.mayHaveReturned() && !sc.procs.finished {
+			sc.lifecycle.collectReturned()
 		}
-		if sc.procs.over {
+		if sc.procs.finished {
 			break
 		}
-		if status == int(syscall.SIGSTOP) && sc.progress.stepped && t == sc.queue.holder {
+		if status == int(syscall.SIGSTOP) && sc.progress.invisibleStop && t == sc.queue.current {
 			continue // the watchdog acts in real time, so its stop must end neither a wait nor a slice
 		}
-		sc.queue.overdue()
-		if t == sc.queue.holder && sc.clock.now() >= t.since+uint64(slice) && t.idles() {
-			sc.sysmon.timeOver(t)
+		sc.queue.wakeOverdue()
+		if t == sc.queue.current && sc.clock.now() >= t.scheduledAt+uint64(timeSlice) && t.preemptible() {
+			sc.sysmon.endTimeSlice(t)
 		}
-		if t == sc.queue.holder && t.idles() && sc.hang.mayBeStuck() { // Go's scheduler may run a fast ticker for ever
+		if t == sc.queue.current && t.preemptible() && sc.hangs.mayBeStuck() { // Go's scheduler may run a fast ticker for ever
 			sc.queue.yield()
 		}
 	}
-	for _, p := range sc.procs.processes {
+	for _, p := range sc.procs.all {
 		_ = syscall.Kill(p.id, syscall.SIGKILL)
 		p.reap()
 	}
 }
 
-// next schedules a runnable thread: the first in the queue, unless the seed picks another. If there is none, it calls
+// scheduleNext schedules a runnable thread: the first in the queue, unless the seed picks another. If there is none, it calls
 // expire.
-func (sc *scheduler) next() {
-	sc.hang.checkStuck()
-	sc.hang.wakeMonitor()
+func (sc *scheduler) scheduleNext() {
+	sc.hangs.checkStuck()
+	sc.hangs.wakeSysmon()
 	sc.queue.ready = slices.DeleteFunc(sc.queue.ready, func(t *thread) bool {
-		if t.of.paused {
-			t.of.parked = append(t.of.parked, t)
+		if t.proc.paused {
+			t.proc.parked = append(t.proc.parked, t)
 		}
-		return t.of.paused
+		return t.proc.paused
 	})
 	if len(sc.queue.ready) == 0 {
-		sc.expire()
+		sc.handleIdle()
 		return
 	}
 	i := sc.orders.pick(sc.queue.ready)
 	t := sc.queue.ready[i]
 	sc.queue.ready = slices.Delete(sc.queue.ready, i, i+1)
-	sc.queue.holder, t.since, sc.progress.stepped = t, sc.clock.now(), false
-	if first := t.first; first != nil {
-		t.first = nil
+	sc.queue.current, t.scheduledAt, sc.progress.invisibleStop = t, sc.clock.now(), false
+	if first := t.onSchedule; first != nil {
+		t.onSchedule = nil
 		first()
 	}
 }
@@ -113,78 +113,78 @@ func (sc *scheduler) next() {
 // a waiting thread, and the seed may move it earlier.
 func (sc *scheduler) setAlarm(t *thread) {
 	const short = 20_000 // nanoseconds until the alarm if other threads are runnable
-	at := t.since + uint64(slice)
+	at := t.scheduledAt + uint64(timeSlice)
 	if len(sc.queue.ready) > 0 {
 		at = sc.clock.now() + short
 	}
-	if first := sc.queue.first(); first != nil {
-		at = min(at, first.until)
+	if first := sc.queue.earliest(); first != nil {
+		at = min(at, first.deadline)
 	}
-	if t != t.of.monitor.thread { // it is never preempted, and how many calls it makes depends on earlier tests
-		at = sc.orders.sooner(sc.clock.now(), at)
+	if t != t.proc.sysmon.thread { // it is never preempted, and how many calls it makes depends on earlier tests
+		at = sc.orders.earlyAlarm(sc.clock.now(), at)
 	}
-	sc.clock.alarm(at)
+	sc.clock.setAlarm(at)
 }
 
-// expire is called when no thread is runnable. If nothing else wakes one, it advances the clock to the next deadline.
-func (sc *scheduler) expire() {
-	if sc.lifecycle.mayReturn() && sc.lifecycle.settle() {
+// handleIdle is called when no thread is runnable. If nothing else wakes one, it advances the clock to the next deadline.
+func (sc *scheduler) handleIdle() {
+	if sc.lifecycle.mayHaveReturned() && sc.lifecycle.collectReturned() {
 		return
 	}
 	for _, t := range sc.queue.waiting {
-		if t.polls && t.seen != sc.progress.moves && !t.of.paused {
-			sc.poller.ask(t)
+		if t.polling && t.polledAt != sc.progress.resumes && !t.proc.paused {
+			sc.poller.pollAgain(t)
 			return
 		}
 	}
 	if sc.queue.endBriefHold() {
 		return
 	}
-	t := sc.queue.first()
-	if t == nil && sc.hang.checkDeadlock() {
+	t := sc.queue.earliest()
+	if t == nil && sc.hangs.checkDeadlock() {
 		return
 	}
-	if t == nil || sc.external.followsRealTime() && !t.resting {
-		sc.rest(t)
+	if t == nil || sc.external.followsRealTime() && !t.awaitsTest {
+		sc.sleepInRealTime(t)
 		return
 	}
-	if sc.lifecycle.recheckBlocked(t.until) {
+	if sc.lifecycle.recheckBlocked(t.deadline) {
 		return
 	}
-	sc.clock.reach(t.until)
-	sc.queue.expired(t)
+	sc.clock.advanceTo(t.deadline)
+	sc.queue.timeOut(t)
 }
 
-// run resumes t, the running thread, and waits until it stops, exits (ended), or blocks in a system call (blocked).
+// runUntilStop resumes t, the running thread, and waits until it stops, exits (ended), or blocks in a system call (blocked).
 // status is the ptrace status of the stop.
-func (sc *scheduler) run(t *thread) (status int, ended, blocked bool) {
-	if !t.polls {
-		sc.progress.moves++
+func (sc *scheduler) runUntilStop(t *thread) (status int, ended, blocked bool) {
+	if !t.polling {
+		sc.progress.resumes++
 	}
-	sc.sysmon.hideTime(t)
-	if !sc.progress.stepped && !sc.tests.reprobes(t) { // a stop by the watchdog changes nothing
+	sc.sysmon.rewindOthers(t)
+	if !sc.progress.invisibleStop && !sc.tests.repeatsPoll(t) { // a stop by the watchdog changes nothing
 		sc.setAlarm(t)
-		if sc.mode.observes && t != t.of.monitor.thread {
+		if sc.mode.full && t != t.proc.sysmon.thread {
 			sc.files.markFileTime()
 		}
 	}
-	sc.progress.stepped = false
+	sc.progress.invisibleStop = false
 	sc.tests.reseed(t)
 	sc.observation.showCall(t)
-	if sc.network.awaitDelivery(t.of); sc.network.tcp != nil {
-		sc.network.tcp.last = t.of
+	if sc.network.awaitDelivery(t.proc); sc.network.tcp != nil {
+		sc.network.tcp.last = t.proc
 	}
 	t.resume()
-	if t.blocks {
-		t.blocks = false
-		return observe(t)
+	if t.mayBlock {
+		t.mayBlock = false
+		return awaitReturn(t)
 	}
 	for {
-		sc.progress.turns.Add(1)
+		sc.progress.waits.Add(1)
 		sc.progress.running.Store(t)
-		_, status, err := stopped(oneThread, t.id, 0)
+		_, status, err := waitForStop(oneThread, t.id, 0)
 		sc.progress.running.Store(nil)
-		if err != nil || !sc.patcher.faulted(t, status) {
+		if err != nil || !sc.patcher.handleFault(t, status) {
 			return status, err != nil, false
 		}
 		t.resume()

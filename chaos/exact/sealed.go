@@ -40,27 +40,27 @@ func sealFilter() (p []byte) {
 	add := func(code uint16, yes, no uint8, k uint32) {
 		p = binary.LittleEndian.AppendUint32(append(binary.LittleEndian.AppendUint16(p, code), yes, no), k)
 	}
-	add(load, 0, 0, nr)
+	add(bpfLoad, 0, 0, nr)
 	for _, call := range refusedCalls {
-		add(jumpIfEqual, 0, 1, call)
-		add(end, 0, 0, answer|uint32(syscall.ENOSYS))
+		add(bpfJumpIfEqual, 0, 1, call)
+		add(bpfReturn, 0, 0, answer|uint32(syscall.ENOSYS))
 	}
 	for _, call := range []uint32{syscall.SYS_READLINKAT, syscall.SYS_MINCORE} {
-		add(jumpIfEqual, 0, 1, call)
-		add(end, 0, 0, retTrace)
+		add(bpfJumpIfEqual, 0, 1, call)
+		add(bpfReturn, 0, 0, retTrace)
 	}
-	add(jumpIfEqual, 0, 4, syscall.SYS_IOCTL)
-	add(load, 0, 0, second)
-	add(jumpIfEqual, 0, 1, pagemapScan)
-	add(end, 0, 0, retTrace)
-	add(end, 0, 0, allow)
-	add(jumpIfEqual, 0, 5, syscall.SYS_SETSOCKOPT)
-	add(load, 0, 0, second)
-	add(jumpIfEqual, 0, 3, syscall.SOL_SOCKET)
-	add(load, 0, 0, third)
-	add(jumpIfEqual, 0, 1, syscall.SO_KEEPALIVE)
-	add(end, 0, 0, answer)
-	add(end, 0, 0, allow)
+	add(bpfJumpIfEqual, 0, 4, syscall.SYS_IOCTL)
+	add(bpfLoad, 0, 0, second)
+	add(bpfJumpIfEqual, 0, 1, pagemapScan)
+	add(bpfReturn, 0, 0, retTrace)
+	add(bpfReturn, 0, 0, retAllow)
+	add(bpfJumpIfEqual, 0, 5, syscall.SYS_SETSOCKOPT)
+	add(bpfLoad, 0, 0, second)
+	add(bpfJumpIfEqual, 0, 3, syscall.SOL_SOCKET)
+	add(bpfLoad, 0, 0, third)
+	add(bpfJumpIfEqual, 0, 1, syscall.SO_KEEPALIVE)
+	add(bpfReturn, 0, 0, answer)
+	add(bpfReturn, 0, 0, retAllow)
 	return p
 }
 
@@ -78,10 +78,10 @@ func (ld *loader) seal(m *image) (err error) {
 	if ld.network.tcp, err = watchTCP(m.in.id); err != nil {
 		return err
 	}
-	if err := m.keepPagesApart(); err != nil {
+	if err := m.disablePageMerging(); err != nil {
 		return err
 	}
-	return m.listen(sealFilter())
+	return m.installFilter(sealFilter())
 }
 
 // unblockPipes makes the pipes that a child process inherits non-blocking. Go then waits for them in its poller.
@@ -108,10 +108,10 @@ func (t *thread) answerSealed() bool {
 		binary.LittleEndian.PutUint64(info[total:], memory)
 		binary.LittleEndian.PutUint64(info[free:], memory)
 		binary.LittleEndian.PutUint32(info[unit:], 1)
-		_ = writeMemory(t.of.id, t.argument(0), info[:]) // the program reads nothing from a bad address
+		_ = writeMemory(t.proc.id, t.argument(0), info[:]) // the program reads nothing from a bad address
 		t.answer(0)
-	case call == syscall.SYS_OPEN && hiddenWhenSealed(t.of.text(t.argument(0))),
-		call == syscall.SYS_OPENAT && hiddenWhenSealed(t.of.text(t.argument(1))):
+	case call == syscall.SYS_OPEN && hiddenWhenSealed(t.proc.cString(t.argument(0))),
+		call == syscall.SYS_OPENAT && hiddenWhenSealed(t.proc.cString(t.argument(1))):
 		t.fail(syscall.EACCES)
 	default:
 		return false
@@ -125,11 +125,11 @@ func hiddenWhenSealed(name string) bool {
 	return changesByItself(name) || name == "/proc/self/mountinfo"
 }
 
-// signalsItself redirects a kill system call to the caller's real process if it names the fake process ID that getpid
+// redirectSelfKill redirects a kill system call to the caller's real process if it names the fake process ID that getpid
 // returns in a sealed run.
-func (t *thread) signalsItself() {
+func (t *thread) redirectSelfKill() {
 	if t.call() == syscall.SYS_KILL && t.argument(0) == unusedPID {
-		t.regs.Rdi, t.changed = uint64(t.of.id), true
+		t.regs.Rdi, t.regsDirty = uint64(t.proc.id), true
 	}
 }
 

@@ -12,9 +12,9 @@ const sigSetxid = 33
 // to be woken.
 func (sg *signals) noteSetxid(t *thread) {
 	id := int(t.argument(1))
-	t.toEnd, t.after = true, func() {
-		if i := slices.IndexFunc(t.of.threads, func(x *thread) bool { return x.id == id }); i >= 0 {
-			sg.setxidPending = append(sg.setxidPending, t.of.threads[i])
+	t.stopAtReturn, t.onReturn = true, func() {
+		if i := slices.IndexFunc(t.proc.threads, func(x *thread) bool { return x.id == id }); i >= 0 {
+			sg.setxidPending = append(sg.setxidPending, t.proc.threads[i])
 		}
 	}
 }

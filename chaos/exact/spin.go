@@ -29,8 +29,8 @@ const (
 
 const warnComputed = "a goroutine computed for long while others may have waited for it"
 
-// spinner preempts goroutines that spin or compute without making a system call.
-type spinner struct {
+// spinDetector preempts goroutines that spin or compute without making a system call.
+type spinDetector struct {
 	mode     *mode
 	clock    *clock
 	procs    *processTable
@@ -41,82 +41,82 @@ type spinner struct {
 	sysmon   *sysmonDriver
 	stepper  *stepper
 
-	thread *thread
-	began  time.Duration // the thread's CPU time at the watchdog's first stop, or 0
-	timed  bool          // a thread has timed out, so the run is no longer exact
-	loop   uint64        // fingerprint of the last spin loop found
-	turns  int           // number of preemptions of that loop
-	reader *thread       // a thread that only reads the clock
-	from   time.Duration // the reader's CPU time when it began to do so
-	last   time.Duration // the reader's CPU time at the last check
-	// looks counts the checks for a spin loop since one was last found. Checks are costly, so the watchdog makes them
+	thread         *thread
+	firstStopCPU   time.Duration // the thread's CPU time at the watchdog's first stop, or 0
+	inexact        bool          // a thread has timed out, so the run is no longer exact
+	loop           uint64        // fingerprint of the last spin loop found
+	preemptions    int           // number of preemptions of that loop
+	reader         *thread       // a thread that only reads the clock
+	readerStartCPU time.Duration // the reader's CPU time when it began to do so
+	readerLastCPU  time.Duration // the reader's CPU time at the last check
+	// checks counts the checks for a spin loop since one was last found. Checks are costly, so the watchdog makes them
 	// less often as this grows.
-	looks atomic.Int32
-	laps  laps
+	checks atomic.Int32
+	laps   laps
 }
 
-// forget resets spin detection after a thread has made a system call.
-func (s *spinner) forget() {
-	s.began, s.reader = 0, nil
+// reset resets spin detection after a thread has made a system call.
+func (s *spinDetector) reset() {
+	s.firstStopCPU, s.reader = 0, nil
 }
 
-// reads handles a thread that was stopped for reading the clock repeatedly without making a system call. If such a
+// handleClockReads handles a thread that was stopped for reading the clock repeatedly without making a system call. If such a
 // thread computes between reads, virtual time advances very slowly. So once it has used spinTimeout of CPU time, reads
 // advances the clock by the CPU time used, and raises a warning. It does nothing in a sealed run.
-func (s *spinner) reads(t *thread) {
+func (s *spinDetector) handleClockReads(t *thread) {
 	if s.mode.sealed {
 		return
 	}
-	spent := t.spent()
+	spent := t.cpuTime()
 	switch {
 	case s.reader != t:
-		s.reader, s.from = t, spent
-	case spent-s.from >= spinTimeout:
+		s.reader, s.readerStartCPU = t, spent
+	case spent-s.readerStartCPU >= spinTimeout:
 		s.warnings.add(warnComputed)
-		s.clock.pass(uint64(spent - s.last))
+		s.clock.advance(uint64(spent - s.readerLastCPU))
 	}
-	s.began, s.last = 0, spent
+	s.firstStopCPU, s.readerLastCPU = 0, spent
 }
 
-// computes handles a thread that the watchdog has stopped outside any system call. It preempts the thread if it is in a
+// handleComputing handles a thread that the watchdog has stopped outside any system call. It preempts the thread if it is in a
 // spin loop or has computed for too long, and otherwise lets it continue.
-func (s *spinner) computes(t *thread) {
-	s.looks.Add(1)
-	spent := t.spent()
-	if s.began == 0 || s.thread != t {
+func (s *spinDetector) handleComputing(t *thread) {
+	s.checks.Add(1)
+	spent := t.cpuTime()
+	if s.firstStopCPU == 0 || s.thread != t {
 		s.thread = t
-		s.began = max(spent, 1)
+		s.firstStopCPU = max(spent, 1)
 	}
-	loop, circles, stopped := s.circles(t, spent-s.began)
+	loop, circles, stopped := s.findSpinLoop(t, spent-s.firstStopCPU)
 	switch {
 	case !stopped: // it has made a call or ended
 	case circles:
 		if loop != s.loop {
-			s.loop, s.turns = loop, 0
+			s.loop, s.preemptions = loop, 0
 		}
-		s.began = 0
-		s.looks.Store(0)
-		s.turnOver(t)
-	case s.timedOut(spent - s.began):
+		s.firstStopCPU = 0
+		s.checks.Store(0)
+		s.preempt(t)
+	case s.timedOut(spent - s.firstStopCPU):
 		s.warnings.add(warnComputed)
-		if s.timed { // the clock follows CPU time from now on
-			s.clock.pass(uint64(spent - s.began))
+		if s.inexact { // the clock follows CPU time from now on
+			s.clock.advance(uint64(spent - s.firstStopCPU))
 		}
-		s.began, s.timed, s.turns = spent, true, 0
-		s.looks.Store(0)
-		s.turnOver(t)
+		s.firstStopCPU, s.inexact, s.preemptions = spent, true, 0
+		s.checks.Store(0)
+		s.preempt(t)
 	}
 }
 
 // timedOut reports whether a thread has computed for so long that it must be preempted.
-func (s *spinner) timedOut(computed time.Duration) bool {
+func (s *spinDetector) timedOut(computed time.Duration) bool {
 	computed, awaited := s.discountLaps(computed)
 	switch {
-	case s.timed:
-		return computed >= slice
+	case s.inexact:
+		return computed >= timeSlice
 	case awaited:
 		return false
-	case computed >= timerTimeout && !s.mode.calm && slices.ContainsFunc(s.procs.processes, s.hasNearTimer):
+	case computed >= timerTimeout && !s.mode.calm && slices.ContainsFunc(s.procs.all, s.hasNearTimer):
 		return true
 	}
 	return computed >= spinTimeout
@@ -124,7 +124,7 @@ func (s *spinner) timedOut(computed time.Duration) bool {
 
 // hasNearTimer reports whether p is a Go program with a timer that is due within nearTimer. That may be a timeout that
 // is meant to kill a busy child process.
-func (s *spinner) hasNearTimer(p *process) bool {
+func (s *spinDetector) hasNearTimer(p *process) bool {
 	return p.nextTimer() < s.clock.now()+uint64(nearTimer)
 }
 
@@ -148,54 +148,54 @@ func (p *process) nextTimer() uint64 {
 		case in.relative && (allp == 0 || in.target() < allp):
 			allp = in.target()
 		case !in.relative && in.offset > far:
-			for i := range min(p.pointer(allp+8), mostProcessors) {
-				next = min(next, cmp.Or(p.pointer(p.pointer(p.pointer(allp)+8*i)+uint64(in.offset)), never))
+			for i := range min(p.word(allp+8), mostProcessors) {
+				next = min(next, cmp.Or(p.word(p.word(p.word(allp)+8*i)+uint64(in.offset)), never))
 			}
 		}
 	}
 	return next
 }
 
-// turnOver preempts a goroutine that makes no system call, and advances the virtual clock. The advance starts at 1 ms
+// preempt preempts a goroutine that makes no system call, and advances the virtual clock. The advance starts at 1 ms
 // and doubles with each preemption of the same loop, up to about a second, so that a test that spins forever reaches
 // its deadline.
-func (s *spinner) turnOver(t *thread) {
+func (s *spinDetector) preempt(t *thread) {
 	const longest = 10 // doublings
-	s.clock.pass(uint64(time.Millisecond) << min(s.turns, longest))
-	s.turns++
-	s.journal.event(t, "turn over", s.turns)
-	s.sysmon.interrupt(t)
+	s.clock.advance(uint64(time.Millisecond) << min(s.preemptions, longest))
+	s.preemptions++
+	s.journal.event(t, "turn over", s.preemptions)
+	s.sysmon.preempt(t)
 }
 
-// circles single-steps the thread for up to loopSteps instructions to detect a spin loop. found is set if its registers
+// findSpinLoop single-steps the thread for up to loopSteps instructions to detect a spin loop. found is set if its registers
 // and stack return to their values before the first step. The thread is then left at an instruction of the loop that is
 // the same in every run, and loop identifies the loop. stopped is false if stepping was cut short by another event,
 // such as a system call or a kill. computed is the CPU time for which the thread has made no system call.
-func (s *spinner) circles(t *thread, computed time.Duration) (loop uint64, found, stopped bool) {
+func (s *spinDetector) findSpinLoop(t *thread, computed time.Duration) (loop uint64, found, stopped bool) {
 	laps := s.clock.laps()
 	moved := laps != s.laps.seen && laps != firstBatch
-	if s.laps.seen = laps; moved && !s.timed { // probably a counted loop; if not, the next check finds it
+	if s.laps.seen = laps; moved && !s.inexact { // probably a counted loop; if not, the next check finds it
 		return 0, false, true
 	}
-	code, states, found, ok := s.stepper.record(t)
-	if !found || s.clock.laps() != laps && !s.timed { // the loop's counter decides
+	code, states, found, ok := s.stepper.recordLoop(t)
+	if !found || s.clock.laps() != laps && !s.inexact { // the loop's counter decides
 		return 0, false, ok
 	}
 	at := loopStart(code, states)
-	changes, ok := s.stepper.checkLap(t, len(states))
+	changes, ok := s.stepper.lapChangesMemory(t, len(states))
 	if changes {
-		if !exceeds(computed, countTimeout) && states[at] != s.loop && !s.timed {
+		if !exceeds(computed, countTimeout) && states[at] != s.loop && !s.inexact {
 			return 0, false, ok
 		}
 		s.warnings.add(warnComputed)
 	}
-	ok = ok && s.stepper.stride(t, at)
+	ok = ok && s.stepper.stepN(t, at)
 	return states[at], ok, ok
 }
 
-// record single-steps the thread until it repeats its current state, or for loopSteps. It returns the address and the
+// recordLoop single-steps the thread until it repeats its current state, or for loopSteps. It returns the address and the
 // fingerprint of each step. ok is false if another event occurred.
-func (st *stepper) record(t *thread) (code, states []uint64, repeats, ok bool) {
+func (st *stepper) recordLoop(t *thread) (code, states []uint64, repeats, ok bool) {
 	states, code, stack := []uint64{fingerprint(&t.regs)}, []uint64{t.regs.Rip}, t.stackTop()
 	for len(states) <= loopSteps && t.mayStep() {
 		if !st.step(t) {
@@ -210,13 +210,13 @@ func (st *stepper) record(t *thread) (code, states []uint64, repeats, ok bool) {
 	return code, states, false, true
 }
 
-// checkLap steps once through a loop, and reports whether that changes memory. ok is false if another event occurred.
-func (st *stepper) checkLap(t *thread, steps int) (changes, ok bool) {
+// lapChangesMemory steps once through a loop, and reports whether that changes memory. ok is false if another event occurred.
+func (st *stepper) lapChangesMemory(t *thread, steps int) (changes, ok bool) {
 	before := map[uint64]uint64{} // by aligned address, so that no two overlap
 	for ; steps > 0 && t.mayStep(); steps-- {
 		for _, at := range t.operandWords() {
 			if _, seen := before[at]; !seen {
-				before[at] = t.of.pointer(at)
+				before[at] = t.proc.word(at)
 			}
 		}
 		if !st.step(t) {
@@ -224,14 +224,14 @@ func (st *stepper) checkLap(t *thread, steps int) (changes, ok bool) {
 		}
 	}
 	for at, word := range before {
-		changes = changes || t.of.pointer(at) != word
+		changes = changes || t.proc.word(at) != word
 	}
 	return changes, true
 }
 
 // operandWords returns the addresses of the two aligned words at the memory operand of the thread's next instruction.
 func (t *thread) operandWords() []uint64 {
-	in := t.of.instructionAt(t.regs.Rip)
+	in := t.proc.instructionAt(t.regs.Rip)
 	if !in.memory {
 		return nil
 	}
@@ -250,7 +250,7 @@ func (p *process) instructionAt(at uint64) instruction {
 // stackTop returns the top 1 KiB of the thread's stack, for detecting spin loops. Comparing registers alone is not
 // enough: they may be equal in two calls of a function from different places, or while its caller counts on the stack.
 func (t *thread) stackTop() (top [1024]byte) {
-	_ = readMemory(t.of.id, t.regs.Rsp, top[:]) // a partial read at the end of a mapping is fine
+	_ = readMemory(t.proc.id, t.regs.Rsp, top[:]) // a partial read at the end of a mapping is fine
 	return top
 }
 

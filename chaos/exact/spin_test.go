@@ -17,15 +17,15 @@ func TestTimePassesForALoopThatReadsTheClock(t *testing.T) {
 	}
 	defer c.close()
 	b := newScheduler(c, Options{})
-	reader := &thread{id: os.Getpid(), of: &process{id: os.Getpid()}}
-	b.spins.reads(reader)
-	b.spins.reads(reader)
-	if b.clock.now() != began || len(b.warnings.texts) != 0 {
-		t.Errorf("at first %d ns passed, doubts: %q", b.clock.now()-began, b.warnings.texts)
+	reader := &thread{id: os.Getpid(), proc: &process{id: os.Getpid()}}
+	b.spins.handleClockReads(reader)
+	b.spins.handleClockReads(reader)
+	if b.clock.now() != epoch || len(b.warnings.texts) != 0 {
+		t.Errorf("at first %d ns passed, doubts: %q", b.clock.now()-epoch, b.warnings.texts)
 	}
-	b.spins.from, b.spins.last = -spinTimeout, 0
-	if b.spins.reads(reader); b.clock.now() == began || len(b.warnings.texts) != 1 {
-		t.Errorf("after the timeout %d ns passed, doubts: %q", b.clock.now()-began, b.warnings.texts)
+	b.spins.readerStartCPU, b.spins.readerLastCPU = -spinTimeout, 0
+	if b.spins.handleClockReads(reader); b.clock.now() == epoch || len(b.warnings.texts) != 1 {
+		t.Errorf("after the timeout %d ns passed, doubts: %q", b.clock.now()-epoch, b.warnings.texts)
 	}
 }
 

@@ -60,9 +60,9 @@ func Start(cmd *exec.Cmd, o Options) (*Run, error) {
 }
 
 func (r *Run) start() error {
-	quietStops()
+	disableStopSignals()
 	back, fixed := fixAddresses()
-	r.scheduler.mode.places = !fixed
+	r.scheduler.mode.placesMappings = !fixed
 	defer back()
 	if r.cmd.SysProcAttr == nil {
 		r.cmd.SysProcAttr = new(syscall.SysProcAttr)
@@ -74,36 +74,36 @@ func (r *Run) start() error {
 		return err
 	}
 	id := r.cmd.Process.Pid
-	if _, status, err := stopped(oneThread, id, 0); err != nil || status != int(syscall.SIGTRAP) {
+	if _, status, err := waitForStop(oneThread, id, 0); err != nil || status != int(syscall.SIGTRAP) {
 		return fmt.Errorf("wait for the program to begin: status %x: %w", status, err)
 	}
-	if err := syscall.PtraceSetOptions(id, traced); err != nil {
+	if err := syscall.PtraceSetOptions(id, ptraceOptions); err != nil {
 		return fmt.Errorf("trace the program (ptrace): %w", err)
 	}
 	p := &process{id: id}
-	first := &thread{id: id, of: p}
+	first := &thread{id: id, proc: p}
 	p.add(first)
-	r.scheduler.procs.root, r.scheduler.procs.processes, r.scheduler.queue.holder = p, []*process{p}, first
-	r.scheduler.external.input, r.scheduler.external.inherited = p.descriptor(0), p.descriptors()
+	r.scheduler.procs.root, r.scheduler.procs.all, r.scheduler.queue.current = p, []*process{p}, first
+	r.scheduler.external.input, r.scheduler.external.inherited = p.descriptor(0), p.openFiles()
 	return r.scheduler.loader.prepare(p)
 }
 
 func (r *Run) trace() {
 	if r.scheduler.mode.untraced {
-		r.scheduler.passLightly()
+		r.scheduler.lightLoop()
 		return
 	}
 	quit, done := make(chan struct{}), make(chan struct{})
-	w := &watchdog{progress: r.scheduler.progress, looks: &r.scheduler.spins.looks,
-		stdio: r.scheduler.procs.root.stdio(), glance: glance, quick: quick}
+	w := &watchdog{progress: r.scheduler.progress, looks: &r.scheduler.spins.checks,
+		stdio: r.scheduler.procs.root.stdio(), interval: watchInterval, threshold: minCheckCPU}
 	if r.calm {
-		w.glance, w.quick = longest/4, longest
+		w.interval, w.threshold = maxCheckCPU/4, maxCheckCPU
 	}
 	if r.scheduler.mode.sealed { // it only looks for blocked threads, and whether the program was killed
-		w.glance, w.quick = longest/4, time.Second
+		w.interval, w.threshold = maxCheckCPU/4, time.Second
 	}
 	go func() { w.watch(quit); close(done) }()
-	r.scheduler.pass()
+	r.scheduler.loop()
 	close(quit)
 	<-done
 }
@@ -137,12 +137,12 @@ func (r *Run) Delay() time.Duration { return r.scheduler.orders.delays.total }
 func (r *Run) Lacks() []string {
 	var lacks []string
 	switch m := r.scheduler.mode; {
-	case m.places:
+	case m.placesMappings:
 		lacks = append(lacks, "fixed addresses (personality)")
 	case m.wantsLight && !m.untraced:
 		lacks = append(lacks, "notices of calls (seccomp of Linux 5.19, pidfd_getfd)")
 	}
-	if r.scheduler.orders.breakpointPolicy.unknown {
+	if r.scheduler.orders.breakpointPolicy.noLineTable {
 		lacks = append(lacks, lackOfLines)
 	}
 	if n := r.scheduler.network; n.wanted && !n.private {
@@ -152,7 +152,7 @@ func (r *Run) Lacks() []string {
 }
 
 // Finding returns the deadlock, the leak or the timeout that the options asked to look for, or nil. Call it after Wait.
-func (r *Run) Finding() *Finding { return r.scheduler.hang.finding }
+func (r *Run) Finding() *Finding { return r.scheduler.hangs.finding }
 
 // CheckedLeaks reports whether the check of Options.Leaks has run. The check is skipped if a test fails, or if the
 // program exits before its tests end. Call it after Wait.

@@ -20,23 +20,23 @@ type stepper struct {
 // step single-steps the thread. It reports whether no other event occurred.
 func (st *stepper) step(t *thread) bool {
 	_ = syscall.PtraceSingleStep(t.id)
-	_, status, err := stopped(oneThread, t.id, 0)
+	_, status, err := waitForStop(oneThread, t.id, 0)
 	if err != nil {
-		st.lifecycle.ended(t)
+		st.lifecycle.threadExited(t)
 		return false
 	}
-	if status == int(syscall.SIGSTOP) && t.kicked.Swap(false) { // the watchdog was late, and must not decide anything
+	if status == int(syscall.SIGSTOP) && t.stopRequested.Swap(false) { // the watchdog was late, and must not decide anything
 		return st.step(t)
 	}
-	if st.patcher.faulted(t, status) {
-		return st.pastBreakpoint(t)
+	if st.patcher.handleFault(t, status) {
+		return st.stepOver(t)
 	}
 	if status != int(syscall.SIGTRAP) {
 		st.dispatch(t, status)
 		return false
 	}
 	_ = syscall.PtraceGetRegs(t.id, &t.regs)
-	if t.of.guarded && slices.Contains(t.of.entrance.at[:], t.regs.Rip-1) { // the instruction was a breakpoint
+	if t.proc.trapsSwitch && slices.Contains(t.proc.switches.at[:], t.regs.Rip-1) { // the instruction was a breakpoint
 		st.dispatch(t, status)
 		return false
 	}
@@ -47,37 +47,37 @@ func (st *stepper) step(t *thread) bool {
 // and the watchdog does not monitor single steps.
 func (t *thread) mayStep() bool {
 	const call = 0x050f // the instruction syscall
-	code := t.of.pointer(t.regs.Rip)
+	code := t.proc.word(t.regs.Rip)
 	return byte(code) != int3 && uint16(code) != call
 }
 
-// pastBreakpoint single-steps the instruction at which the thread has stopped, so that it does not stop there again. It
+// stepOver single-steps the instruction at which the thread has stopped, so that it does not stop there again. It
 // returns false if another event interrupts the step.
-func (st *stepper) pastBreakpoint(t *thread) bool {
+func (st *stepper) stepOver(t *thread) bool {
 	_ = syscall.PtraceSetRegs(t.id, &t.regs)
-	t.changed = false
+	t.regsDirty = false
 	return st.step(t)
 }
 
-// pastLineBreakpoint single-steps the instruction under a line breakpoint, and removes the breakpoint if it has no hits
+// stepOverLine single-steps the instruction under a line breakpoint, and removes the breakpoint if it has no hits
 // left. It reports whether the step ended without another event.
-func (st *stepper) pastLineBreakpoint(t *thread, s *breakpoint) bool {
+func (st *stepper) stepOverLine(t *thread, s *breakpoint) bool {
 	_ = poke(t.id, s.at, []byte{s.code})
-	ok := st.pastBreakpoint(t)
+	ok := st.stepOver(t)
 	s.left--
 	if s.removed = s.left == 0; !s.removed {
 		_ = poke(t.id, s.at, []byte{int3})
 	} else if !s.head { // mocking libraries patch a jump into a function's head
-		t.of.breakpoints.lifted = append(t.of.breakpoints.lifted, s)
+		t.proc.breakpoints.removed = append(t.proc.breakpoints.removed, s)
 	}
 	return ok
 }
 
-// stride single-steps the thread for at most steps instructions. It exceeds that limit if needed to leave the injected
+// stepN single-steps the thread for at most steps instructions. It exceeds that limit if needed to leave the injected
 // code of a loop counter (counters.go), where Go could not trace the thread's stack. It returns false if another event
 // interrupted a step.
-func (st *stepper) stride(t *thread, steps int) bool {
-	for ; (steps > 0 || t.of.breakpoints.counters.contains(t.regs.Rip)) && t.mayStep(); steps-- {
+func (st *stepper) stepN(t *thread, steps int) bool {
+	for ; (steps > 0 || t.proc.breakpoints.counters.contains(t.regs.Rip)) && t.mayStep(); steps-- {
 		if !st.step(t) {
 			return false
 		}
@@ -85,14 +85,14 @@ func (st *stepper) stride(t *thread, steps int) bool {
 	return true
 }
 
-// leavesRuntime single-steps a thread to the end of runtime.systemstack, where it is back on its goroutine's stack. It
+// stepOutOfSystemStack single-steps a thread to the end of runtime.systemstack, where it is back on its goroutine's stack. It
 // returns false if another event interrupts that.
-func (st *stepper) leavesRuntime(t *thread) bool {
+func (st *stepper) stepOutOfSystemStack(t *thread) bool {
 	const most = 20 // maximum number of single steps
-	ok := st.pastBreakpoint(t)
+	ok := st.stepOver(t)
 	for range most {
 		var code [1]byte
-		if !ok || !readMemory(t.of.id, t.regs.Rip, code[:]) {
+		if !ok || !readMemory(t.proc.id, t.regs.Rip, code[:]) {
 			return false
 		}
 		ok = st.step(t)

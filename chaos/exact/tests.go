@@ -15,8 +15,8 @@ import (
 // test, the scheduler lets the other threads run until they are idle, and all sources of randomness are seeded from the
 // seed and the test's name.
 
-// tests implements Options.Tests: it seeds the run anew at the start of each top-level test.
-type tests struct {
+// testSeeder implements Options.Tests: it seeds the run anew at the start of each top-level test.
+type testSeeder struct {
 	mode     *mode
 	clock    *clock
 	procs    *processTable
@@ -47,7 +47,7 @@ func hashOf(text string) uint64 {
 }
 
 // prepareTests hooks the go statement in testing.T.Run, if the program has it.
-func (ts *tests) prepareTests(p *process) {
+func (ts *testSeeder) prepareTests(p *process) {
 	table := p.functions()
 	if table == nil {
 		return
@@ -58,42 +58,42 @@ func (ts *tests) prepareTests(p *process) {
 		return
 	}
 	ts.runs, ts.cheaprand = map[string]int{}, table.cheaprandOffset()
-	p.quietSampling()
+	p.patchLatencySampling()
 	p.hookOnce(site.at, func(t *thread) {
-		if !strings.HasPrefix(table.nameAt(p.pointer(t.regs.Rbp+8)), "testing.runTests.") {
+		if !strings.HasPrefix(table.nameAt(p.word(t.regs.Rbp+8)), "testing.runTests.") {
 			return // a subtest
 		}
 		ts.orders.paused = true
-		p.hookOnce(runner.entry, ts.awaitRest)
-	}).stays = true
+		p.hookOnce(runner.entry, ts.awaitIdle)
+	}).persistent = true
 }
 
-// awaitRest suspends the thread that is about to run a top-level test, so that the other threads become idle first, and
+// awaitIdle suspends the thread that is about to run a top-level test, so that the other threads become idle first, and
 // cancels their injected delays. The test begins at a whole virtual millisecond, between one and two milliseconds
 // later.
-func (ts *tests) awaitRest(t *thread) {
+func (ts *testSeeder) awaitIdle(t *thread) {
 	const step = uint64(time.Millisecond)
-	name := t.of.functions().nameAt(t.of.pointer(t.regs.Rbx)) // tRunner's second argument
-	t.resting, t.first = true, func() {
+	name := t.proc.functions().nameAt(t.proc.word(t.regs.Rbx)) // tRunner's second argument
+	t.awaitsTest, t.onSchedule = true, func() {
 		ts.beginTest(name[strings.LastIndexByte(name, '.')+1:])
 		ts.journal.event(t, "begins "+ts.current, ts.runs[ts.current])
 	}
 	for _, other := range slices.Clone(ts.queue.waiting) {
 		if other.held {
-			ts.queue.expired(other)
+			ts.queue.timeOut(other)
 		}
 	}
 	ts.queue.wait((ts.clock.now()/step + 2) * step)
 }
 
-func (ts *tests) beginTest(name string) {
+func (ts *testSeeder) beginTest(name string) {
 	ts.runs[name]++
 	ts.current, ts.seed, ts.threads = name, mix(mix(ts.mode.seed)+hashOf(name)+uint64(ts.runs[name])), 0
 	ts.begun++
 	ts.startCalls, ts.startTime, ts.stuckChecks = ts.progress.calls, ts.clock.now(), 0
 	ts.clock.seedRandom(ts.seed)
-	ts.clock.called()
-	ts.queue.bookDelays()
+	ts.clock.resetAtCall()
+	ts.queue.accountDelays()
 	ts.orders.restart(ts.seed)
 	ts.procs.root.resetBreakpoints()
 	ts.laps.turns, ts.laps.spent = 0, 0
@@ -102,22 +102,22 @@ func (ts *tests) beginTest(name string) {
 // reseed seeds the runtime's random generators of a thread that runs for the first time in the current test. The seed
 // depends on the order in which threads first run in the test, not on their identity, because earlier tests influence
 // which threads the runtime wakes or creates.
-func (ts *tests) reseed(t *thread) {
-	if t.test != ts.begun && t.of == ts.procs.root && t != t.of.monitor.thread {
+func (ts *testSeeder) reseed(t *thread) {
+	if t.lastTest != ts.begun && t.proc == ts.procs.root && t != t.proc.sysmon.thread {
 		ts.threads++
-		t.test, t.seed = ts.begun, mix(ts.seed+ts.threads)
+		t.lastTest, t.pendingSeed = ts.begun, mix(ts.seed+ts.threads)
 	}
-	if t.seed != 0 && ts.seedThread(t, t.seed) { // a new thread has no m at first
-		t.seed = 0
+	if t.pendingSeed != 0 && ts.seedThread(t, t.pendingSeed) { // a new thread has no m at first
+		t.pendingSeed = 0
 	}
 }
 
-// resync sets the runtime's generator m.cheaprand to value, for a thread at a line breakpoint. The runtime also
+// setCheaprand sets the runtime's generator m.cheaprand to value, for a thread at a line breakpoint. The runtime also
 // advances that generator when a stack grows, so without this, a change in stack use would shift all later choices of
 // select.
-func (ts *tests) resync(t *thread, value uint64) {
-	if ts.verified && t.of == ts.procs.root {
-		t.of.setWord(t.of.pointer(t.regs.R14+threadOfGoroutine)+ts.cheaprand, value)
+func (ts *testSeeder) setCheaprand(t *thread, value uint64) {
+	if ts.verified && t.proc == ts.procs.root {
+		t.proc.setWord(t.proc.word(t.regs.R14+gOffsetM)+ts.cheaprand, value)
 	}
 }
 
@@ -139,14 +139,14 @@ const chachaWords, chachaSize = 32 + 4, 8*chachaWords + 16
 
 // seedThread sets the random generators of a thread's m. They decide select, map order, math/rand and work stealing.
 // It reports whether the thread has an m. If the layout is not the expected one, it changes nothing.
-func (ts *tests) seedThread(t *thread, seed uint64) bool {
+func (ts *testSeeder) seedThread(t *thread, seed uint64) bool {
 	const full, short = 32, 28 // the two valid lengths of the chacha8 buffer
 	g := t.goroutine()
 	if g == 0 || ts.cheaprand == 0 {
 		return g != 0
 	}
-	at := t.of.pointer(g+threadOfGoroutine) + ts.cheaprand - chachaSize
-	if length := t.of.pointer(at+8*chachaWords) >> 32; length != full && length != short {
+	at := t.proc.word(g+gOffsetM) + ts.cheaprand - chachaSize
+	if length := t.proc.word(at+8*chachaWords) >> 32; length != full && length != short {
 		return true
 	}
 	ts.verified = true
@@ -157,10 +157,10 @@ func (ts *tests) seedThread(t *thread, seed uint64) bool {
 	for _, word := range []uint64{full << 32, 0, source.Uint64()} {
 		state = binary.LittleEndian.AppendUint64(state, word)
 	}
-	return writeMemory(t.of.id, at, state)
+	return writeMemory(t.proc.id, at, state)
 }
 
-// reprobes reports whether t is merely repeating a poll that found nothing, once tests have begun. Such a repetition
+// repeatsPoll reports whether t is merely repeating a poll that found nothing, once tests have begun. Such a repetition
 // must take no virtual time and make no random choice, because whether Go's runtime has a thread that polls depends on
 // earlier tests.
-func (ts *tests) reprobes(t *thread) bool { return t.polls && ts.begun > 0 }
+func (ts *testSeeder) repeatsPoll(t *thread) bool { return t.polling && ts.begun > 0 }

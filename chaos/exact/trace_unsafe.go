@@ -22,9 +22,9 @@ const (
 	wantStops            = 2 | 0x40000000 | 0x20000000 // WSTOPPED, __WALL, __WNOTHREAD
 )
 
-// stopped waits for the next stop of a traced thread, and returns its ID and status. The ID is 0 if flags include
+// waitForStop waits for the next stop of a traced thread, and returns its ID and status. The ID is 0 if flags include
 // withoutWaiting and no thread has stopped. ECHILD means that the thread has exited.
-func stopped(kind, id, flags int) (thread, status int, err error) {
+func waitForStop(kind, id, flags int) (thread, status int, err error) {
 	var info [32]int32 // siginfo_t: the fifth word is the thread, the seventh its status
 	for {
 		_, _, e := syscall.Syscall6(syscall.SYS_WAITID, uintptr(kind), uintptr(id), uintptr(unsafe.Pointer(&info)), uintptr(wantStops|flags), 0, 0)
@@ -72,9 +72,9 @@ func sharedMemory(size int64) (fd int, err error) {
 	return int(n), nil
 }
 
-// quietStops disables SIGCHLD for stops of traced threads. The tracer learns of them by waiting, and each signal would
+// disableStopSignals disables SIGCHLD for stops of traced threads. The tracer learns of them by waiting, and each signal would
 // needlessly wake another thread.
-func quietStops() {
+func disableStopSignals() {
 	const noChildStops, maskSize = 1, 8 // SA_NOCLDSTOP
 	var action [4]uint64                // struct sigaction of the kernel: handler, flags, restorer, mask
 	call := func(set, get *[4]uint64) syscall.Errno {

@@ -35,14 +35,14 @@ func TestAddressOfAnOperand(t *testing.T) {
 // TestDecoderAgreesWithTheLineTable: in all of this binary's Go code, each line ends where an instruction ends.
 func TestDecoderAgreesWithTheLineTable(t *testing.T) {
 	auxv := must(os.ReadFile("/proc/self/auxv"))
-	p := &process{id: os.Getpid(), isGo: true, start: auxiliary(auxv)[auxEntry]}
+	p := &process{id: os.Getpid(), isGo: true, entryPoint: auxiliary(auxv)[auxEntry]}
 	defer p.dropFunctions()
 	lines := 0
 	for f := range p.functions().all {
 		if path.Ext(f.file()) != ".go" {
 			continue
 		}
-		for s := range f.stretches(linesWord) {
+		for s := range f.pcValues(linesWord) {
 			var last instruction
 			for last = range instructions(f.code()[s.from-f.entry:s.to-f.entry], s.from) {
 			}
