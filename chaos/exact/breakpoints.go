@@ -20,19 +20,26 @@ const maxHits = 16
 // breakpoint is a breakpoint on one source line, at which the seed may delay a goroutine.
 type breakpoint struct {
 	line
-	hits    uint64 // number of hits in the current test
-	left    int    // remaining hits until it is removed; 0 if that is not chosen yet
+	// hits counts the hits in the current test.
+	hits uint64
+	// left is the number of hits until the breakpoint is removed. It is 0 if that is not chosen yet.
+	left int
+	// removed is set while the original code is in place.
 	removed bool
 }
 
 // breakpoints holds one process's line breakpoints, and its counters for the iterations of busy-wait loops
 // (counters.go).
 type breakpoints struct {
+	// at maps an address to its breakpoint. It is nil if the program's code is not patched.
 	at       map[uint64]*breakpoint
 	counters counters
-	used     []*breakpoint // breakpoints that were hit in the current test
-	removed  []*breakpoint // breakpoints that were removed, and may be set again
-	holding  int           // number of threads now delayed at a breakpoint
+	// used lists the breakpoints that were hit in the current test.
+	used []*breakpoint
+	// removed lists the breakpoints that were removed, and that explorer.rearm may set again.
+	removed []*breakpoint
+	// holding is the number of threads that are now held at a breakpoint.
+	holding int
 	// protected lists the code that is still non-executable, and gets its breakpoints at its first fault (pages.go).
 	protected []addressRange
 }
@@ -46,16 +53,17 @@ type breakpointPolicy struct {
 	plainLineFactor int
 	// hitOdds is n if one in n hits of a breakpoint preempts the thread.
 	hitOdds int
-	// holdDoublings limits the delay at a breakpoint, which is below shortestHold << longest.
+	// holdDoublings limits the delay at a breakpoint, which is below shortestHold << holdDoublings.
 	holdDoublings int
 	// ranked makes delayed goroutines resume in the order of random priorities (ranks.go).
-	ranked      bool
-	noLineTable bool // the Go program's line table was not found
+	ranked bool
+	// noLineTable is set if the seed asks for breakpoints, but the Go program's line table was not found.
+	noLineTable bool
 }
 
 func newBreakpointPolicy(random *rand.Rand) breakpointPolicy {
-	return breakpointPolicy{syncLineOdds: 1 << random.IntN(4), plainLineFactor: 2 << random.IntN(4), hitOdds: 1 + random.IntN(4),
-		holdDoublings: 4 + random.IntN(maxHoldDoublings-3)}
+	return breakpointPolicy{syncLineOdds: 1 << random.IntN(4), plainLineFactor: 2 << random.IntN(4),
+		hitOdds: 1 + random.IntN(4), holdDoublings: 4 + random.IntN(maxHoldDoublings-3)}
 }
 
 // restore sets a breakpoint again if it was removed, and resets its count of remaining hits. id is a stopped thread.
@@ -63,18 +71,21 @@ func (s *breakpoint) restore(id int) {
 	if s.removed {
 		_ = poke(id, s.at, []byte{int3}) // fails only if the process was killed
 	}
-	s.left, s.removed = 0, false
+	s.left = 0
+	s.removed = false
 }
 
 // resetBreakpoints returns the breakpoints to their initial state, except where a mocking library has patched the code.
 func (p *process) resetBreakpoints() {
 	b, id := &p.breakpoints, p.stoppedThread()
 	for _, s := range b.used {
-		if s.hits = 0; !s.head || !s.removed || p.isOriginal(s.at) {
+		s.hits = 0
+		if !s.head || !s.removed || p.isOriginal(s.at) {
 			s.restore(id)
 		}
 	}
-	b.used, b.removed = nil, nil
+	b.used = nil
+	b.removed = nil
 	p.resetCounters()
 }
 

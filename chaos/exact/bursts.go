@@ -26,9 +26,13 @@ const warnBursts = "it wrote much at once while it had a connection, and the sys
 type traffic struct {
 	// connections maps each connected descriptor to its socket's name in /proc, to detect when the descriptor is closed
 	// or reused.
-	connections   map[uint64]string
-	newConnection bool   // a connection was made since the last poll
-	bytes, writes uint64 // the kernel's counts of bytes written and write calls, at the last poll
+	connections map[uint64]string
+	// newConnection is set if a connection was made since the last poll.
+	newConnection bool
+	// bytes is the kernel's count of the bytes that the process had written at the last poll.
+	bytes uint64
+	// writes is the kernel's count of its write calls at that time.
+	writes uint64
 }
 
 // addConnection records a new connection.
@@ -37,13 +41,15 @@ func (p *process) addConnection(fd uint64) {
 		p.traffic.connections = map[uint64]string{}
 		p.wroteBurst() // reset the counters: earlier writes do not count
 	}
-	p.traffic.connections[fd], p.traffic.newConnection = p.descriptor(fd), true
+	p.traffic.connections[fd] = p.descriptor(fd)
+	p.traffic.newConnection = true
 }
 
 // checkBurst warns that the run may not be reproducible if p exceeded burstWrites or burstBytes while it had a
 // connection. It is called when the process polls.
 func (nw *network) checkBurst(p *process) {
-	if !nw.mode.full || nw.mode.sealed || len(p.traffic.connections) == 0 || slices.Contains(nw.warnings.texts, warnBursts) {
+	if !nw.mode.full || nw.mode.sealed || len(p.traffic.connections) == 0 ||
+		slices.Contains(nw.warnings.texts, warnBursts) {
 		return
 	}
 	if p.wroteBurst() && (p.traffic.newConnection || p.isConnected()) {
@@ -53,7 +59,7 @@ func (nw *network) checkBurst(p *process) {
 }
 
 // wroteBurst reports whether the process has written more than burstBytes, or made more than burstWrites writes, since
-// wroteMuch was last called. If the kernel's counters are unreadable, it returns true.
+// wroteBurst was last called. If the kernel's counters are unreadable, it returns true.
 func (p *process) wroteBurst() bool {
 	before, now := p.traffic, &p.traffic
 	var err error

@@ -22,7 +22,7 @@ type emulator struct {
 	lifecycle *lifecycle
 }
 
-// handle handles the running thread's next system call: it emulates the call, lets it through, or switches threads.
+// handle takes the current thread's next system call. It emulates the call, lets it through, or switches threads.
 func (em *emulator) handle(t *thread) {
 	switch t.call() {
 	case syscall.SYS_FUTEX:
@@ -81,8 +81,8 @@ func (em *emulator) handle(t *thread) {
 	}
 }
 
-// schedYield emulates sched_yield. The call comes from the program itself, or from the virtual clock's code once the alarm
-// time has passed (see tick). It switches to another thread if one is runnable, unless t is Go's sysmon.
+// schedYield emulates sched_yield. The call comes from the program itself, or from the virtual clock's code once the
+// alarm time has passed (see alarmMarker). It switches to another thread if one is runnable, unless t is Go's sysmon.
 func (em *emulator) schedYield(t *thread) {
 	t.answer(0)
 	em.queue.wakeOverdue()
@@ -91,7 +91,8 @@ func (em *emulator) schedYield(t *thread) {
 	}
 }
 
-// sleep deschedules the thread until a virtual deadline. The sleeps of Go's sysmon are handled by doze instead.
+// sleep deschedules the thread until a virtual deadline. The sleeps of Go's sysmon are handled by
+// sysmonDriver.handleSleep instead.
 func (em *emulator) sleep(t *thread, until uint64) {
 	if t == t.proc.sysmon.thread {
 		em.sysmon.handleSleep(t)
@@ -132,6 +133,8 @@ func (em *emulator) schedGetaffinity(t *thread) {
 func (em *emulator) readClock(t *thread) {
 	em.clock.advance(readCost)
 	seconds, rest := em.clock.now()/1e9, em.clock.now()%1e9
+
+	// time returns seconds. gettimeofday writes a struct timeval, and clock_gettime a struct timespec.
 	at, result := t.argument(1), int64(0)
 	var data []byte
 	switch t.call() {
@@ -144,6 +147,7 @@ func (em *emulator) readClock(t *thread) {
 	default:
 		data = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, seconds), rest)
 	}
+
 	if at != 0 && !writeMemory(t.proc.id, at, data) {
 		t.fail(syscall.EFAULT)
 		return
@@ -151,7 +155,8 @@ func (em *emulator) readClock(t *thread) {
 	t.answer(result)
 }
 
-// readWord reads a little-endian integer of size bytes, at most 8, from the program's memory, and reports whether it could.
+// readWord reads a little-endian integer of size bytes, at most 8, from the program's memory, and reports whether it
+// could.
 func readWord(t *thread, at uint64, size int) (uint64, bool) {
 	var word [8]byte
 	ok := readMemory(t.proc.id, at, word[:size])
@@ -161,8 +166,8 @@ func readWord(t *thread, at uint64, size int) (uint64, bool) {
 // never is a virtual time later than any deadline: the year 2262, where an int64 of nanoseconds since 1970 overflows.
 const never = 1<<63 - 1
 
-// toDeadline converts a virtual time to a value for thread.until, in which 0 means no deadline. The constant never is
-// thus mapped to 0, and time 0 to 1.
+// toDeadline converts a virtual time to a value for thread.deadline, in which 0 means no deadline. The constant never
+// is thus mapped to 0, and time 0 to 1.
 func toDeadline(at uint64) uint64 {
 	if at >= never {
 		return 0
@@ -170,8 +175,8 @@ func toDeadline(at uint64) uint64 {
 	return max(at, 1)
 }
 
-// readTimespec reads the struct timespec at an address in the program, and returns it in nanoseconds, capped at the constant
-// never.
+// readTimespec reads the struct timespec at an address in the program, and returns it in nanoseconds, capped at the
+// constant never.
 func readTimespec(t *thread, at uint64) (ns uint64, ok bool) {
 	var data [16]byte
 	ok = readMemory(t.proc.id, at, data[:])
@@ -193,18 +198,25 @@ func (em *emulator) flock(t *thread) {
 	t.stopAtReturn, t.mayBlock = true, true
 }
 
+// tryLock makes the thread's flock call without blocking. If the lock is taken, the thread sleeps in virtual time and
+// tries again. first is set for the first attempt.
 func (em *emulator) tryLock(t *thread, first bool) {
 	const pause = 1e6 // nanoseconds between tries
 	before := t.regs
-	t.regs.Rsi, t.regsDirty, t.stopAtReturn = before.Rsi|syscall.LOCK_NB, true, true
+	t.regs.Rsi = before.Rsi | syscall.LOCK_NB
+	t.regsDirty = true
+	t.stopAtReturn = true
 	t.onReturn = func() {
 		result := int64(t.regs.Rax)
 		t.regs = before
-		if t.answer(result); result != -int64(syscall.EWOULDBLOCK) {
+		t.answer(result)
+		if result != -int64(syscall.EWOULDBLOCK) {
 			return
 		}
+
 		t.onSchedule = func() { t.repeat(before, func() { em.tryLock(t, false) }) }
-		if em.queue.wait(em.clock.now() + pause); first { // as in a poll, the P is handed over only once
+		em.queue.wait(em.clock.now() + pause)
+		if first { // as in a poll, the P is handed over only once
 			em.sysmon.handOffIfGoroutine(t)
 		}
 	}

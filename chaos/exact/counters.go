@@ -13,18 +13,28 @@ import (
 // code decrements a word in the clock page, traps at zero, and otherwise runs the replaced instruction and jumps back.
 // All loops share the word, since only one thread runs at a time.
 const (
-	lapsLeft    = clockPage + 40
-	counterSize = 64      // bytes of counting code for one loop
-	counterArea = 1 << 18 // bytes reserved for the counting code of one process
+	// lapsLeft is the address of the word that counts the laps until the next trap.
+	lapsLeft = clockPage + 40
+	// counterSize is the number of bytes of counting code for one loop.
+	counterSize = 64
+	// counterArea is the number of bytes reserved for the counting code of one process.
+	counterArea = 1 << 18
 )
 
 // counter is the code patch that counts the laps (iterations) of one flag loop, a loop that waits for a flag to be set.
 type counter struct {
-	at             uint64 // the address of the replaced instruction
-	original, jump []byte // the bytes at that address without and with the counter
-	removed        bool
-	traps          int    // how often it has trapped in the current test
-	cost           uint64 // estimated picoseconds per lap (laps.go); 0 if unknown
+	// at is the address of the replaced instruction.
+	at uint64
+	// original holds the bytes at that address without the counter.
+	original []byte
+	// jump holds the jump to the counting code, which replaces them.
+	jump []byte
+	// removed is set while the original bytes are in place.
+	removed bool
+	// traps counts how often the counter has trapped in the current test.
+	traps int
+	// cost is the estimated time of a lap, in picoseconds (laps.go), or 0 if it is unknown.
+	cost uint64
 }
 
 // counters holds the flag-loop counters of one process, in the order in which their code lies in memory.
@@ -57,13 +67,17 @@ func (p *process) addCounters(t *thread, f function, r addressRange) []*counter 
 	if cs.area == 0 {
 		return nil
 	}
+
 	before := len(cs.all)
 	for _, in := range f.flagLoops(p.breakpoints.at) {
 		entry := cs.area + uint64(len(cs.all))*counterSize
-		taken := slices.ContainsFunc(cs.all[before:], func(c *counter) bool { return c.at == in.at }) // by an inner loop
+
+		// An inner loop may have taken the same instruction.
+		taken := slices.ContainsFunc(cs.all[before:], func(c *counter) bool { return c.at == in.at })
 		if in.at < r.from || in.next > r.to || taken || entry == cs.area+counterArea {
 			continue
 		}
+
 		original := slices.Clone(f.code()[in.at-f.entry : in.next-f.entry])
 		t.writeCode(entry, counterCode(entry, original, in.next))
 		cs.all = append(cs.all, &counter{at: in.at, original: original[:jumpSize], jump: jump(in.at, entry)})
@@ -87,6 +101,7 @@ func counterCode(entry uint64, replaced []byte, back uint64) []byte {
 	return slices.Concat(code, jump(entry+uint64(len(code)), back), []byte{0x59, int3}) // trap: pop rcx; int3
 }
 
+// jump returns the machine code of a jump that is placed at the address from.
 func jump(from, to uint64) []byte {
 	return binary.LittleEndian.AppendUint32([]byte{opJump}, uint32(to-from-jumpSize))
 }
@@ -106,6 +121,7 @@ func (p *process) resetCounters() {
 			_ = poke(p.stoppedThread(), c.at, c.jump) // fails only if the process was killed
 			c.removed = false
 		}
-		c.traps, c.cost = 0, 0
+		c.traps = 0
+		c.cost = 0
 	}
 }

@@ -11,16 +11,18 @@ import (
 // delays bounds the delay that a seed injects into the program. Without a bound, short delays add up until a correct
 // program misses any deadline.
 type delays struct {
-	// budget is the most delay that can be injected in one burst. The constant refill is the time that an empty budget
-	// takes to be replenished.
-	budget      time.Duration
-	spent       time.Duration // the part of budget that is used up
-	total       time.Duration // all delay injected during the run
-	accountedTo uint64        // the virtual time up to which delays are accounted for
+	// budget is the most delay that can be injected without a pause. An empty budget is replenished in refillTime.
+	budget time.Duration
+	// spent is the part of budget that is used up.
+	spent time.Duration
+	// total is all delay that was injected during the run.
+	total time.Duration
+	// accountedTo is the virtual time up to which delays are accounted for.
+	accountedTo uint64
 }
 
-// refillTime is the virtual time in which an empty delay budget is replenished. Only time during which no thread is delayed
-// counts.
+// refillTime is the virtual time in which an empty delay budget is replenished. Only time during which no thread is
+// delayed counts.
 const refillTime = 100 * time.Millisecond
 
 // newDelays returns the delay budget for a seed. It is small, except that from seed 10 on, multiples of 5 get a larger
@@ -39,14 +41,14 @@ func newDelays(seed uint64) delays {
 }
 
 // affords reports whether the budget allows delaying a thread for the whole of span. Half of the budget is reserved for
-// brief delays (see thread.briefly), so that the seed can still change the order of goroutines.
+// brief delays (see thread.briefHold), so that the seed can still change the order of goroutines.
 func (d *delays) affords(span time.Duration) bool { return d.spent+span <= d.budget/2 }
 
 // briefLimit returns the longest time for which a thread may be delayed when the budget does not allow a full delay: a
 // quarter of what is left.
 func (d *delays) briefLimit() time.Duration { return max(d.budget-d.spent, 0) / 4 }
 
-// charge charges the next span of virtual time to the budget.
+// charge books the next span of virtual time to the budget.
 func (d *delays) charge(span time.Duration) {
 	d.spent += span
 	d.total += span
@@ -66,17 +68,19 @@ func (q *runQueue) accountDelays() {
 	if now <= d.accountedTo {
 		return
 	}
+
 	span := time.Duration(now - d.accountedTo)
 	if slices.ContainsFunc(q.waiting, func(t *thread) bool { return t.held }) {
 		d.charge(span)
 		return
 	}
-	d.spent, d.accountedTo = max(d.spent-min(span, refillTime)*d.budget/refillTime, 0), now
+	d.spent = max(d.spent-min(span, refillTime)*d.budget/refillTime, 0)
+	d.accountedTo = now
 }
 
-// endBriefHold resumes one thread that is delayed only briefly (see thread.briefly), and reports whether it did. It is
-// called when no thread is runnable, since delaying the thread further would not change the order. It does nothing if
-// an undelayed thread is about to wake.
+// endBriefHold resumes one thread that is delayed only briefly (see thread.briefHold), and reports whether it did. It
+// is called when no thread is runnable, since delaying the thread further would not change the order. It does nothing
+// if an undelayed thread is about to wake.
 func (q *runQueue) endBriefHold() bool {
 	var first *thread
 	for _, t := range q.waiting {
@@ -88,6 +92,7 @@ func (q *runQueue) endBriefHold() bool {
 			first = t
 		}
 	}
+
 	if first != nil {
 		q.timeOut(first)
 	}

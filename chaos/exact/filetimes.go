@@ -13,6 +13,7 @@ import (
 // translates the results of the stat calls. A file's time is thus up to a millisecond behind the program's clock, as
 // with the kernel's own coarse clock. The files on disk keep their real times.
 
+// fileTick is the resolution of virtual file times, in nanoseconds.
 const fileTick = uint64(time.Millisecond)
 
 // fileClock maps the kernel's file times to virtual times.
@@ -20,20 +21,25 @@ type fileClock struct {
 	clock *clock
 	procs *processTable
 
-	marks            []fileMark
-	maybeChanged     bool   // a file or directory may have changed since the last fileMark
-	openedForWriting bool   // the program has opened a file for writing
-	writes           uint64 // the processes' total number of write calls at the last check
+	// marks is sorted by time.
+	marks []fileMark
+	// maybeChanged is set if a call other than a write may have changed a file or directory since the last mark.
+	maybeChanged bool
+	// openedForWriting is set once the program has opened a file for writing.
+	openedForWriting bool
+	// writes is the processes' total number of write calls at the last check.
+	writes uint64
 
-	explicit map[uint64]bool // the times that the program has given to files, in seconds
+	// explicit is the set of times that the program has given to files, in seconds since 1970.
+	explicit map[uint64]bool
 }
 
 // fileMark links the two clocks: a file that the kernel stamped at time real or later was changed at virtual time
 // virtual or later. Both are in nanoseconds since 1970.
 type fileMark struct{ real, virtual uint64 }
 
-// fileTimeNow returns the timestamp that the kernel would give a file now. Since Linux 6.13, each call returns a new value,
-// and no file gets an earlier stamp afterwards. On older kernels the value changes only at each timer interrupt.
+// fileTimeNow returns the timestamp that the kernel would give a file now. Since Linux 6.13, each call returns a new
+// value, and no file gets an earlier stamp afterwards. On older kernels the value changes only at each timer interrupt.
 func (c *clock) fileTimeNow() uint64 {
 	var info syscall.Stat_t
 	_ = syscall.Fchmod(c.fd, 0o600) // cannot fail on the clock's own file
@@ -49,6 +55,8 @@ func (f *fileClock) markFileTime() {
 	if n := len(f.marks); n > 0 && now < f.marks[n-1].virtual+fileTick {
 		return
 	}
+
+	// Two equal stamps mean that the kernel's file clock is coarse.
 	before := f.clock.fileTimeNow()
 	stamp := f.clock.fileTimeNow()
 	if stamp == before && (len(f.marks) == 0 || f.changedFiles()) {
@@ -56,7 +64,8 @@ func (f *fileClock) markFileTime() {
 			time.Sleep(100 * time.Microsecond)
 		}
 	}
-	f.marks, f.maybeChanged = append(f.marks, fileMark{stamp, now}), false
+	f.marks = append(f.marks, fileMark{stamp, now})
+	f.maybeChanged = false
 }
 
 // changedFiles reports whether the program may have changed a file since the last fileMark was added.
@@ -73,8 +82,8 @@ func (f *fileClock) changedFiles() bool {
 	return f.maybeChanged || f.writes != before
 }
 
-// noteExplicitTimes handles a call of the utime family. It records the seconds of the two file times that the program sets,
-// so that translate leaves those times unchanged.
+// noteExplicitTimes handles a call of the utime family. It records the seconds of the two file times that the program
+// sets, so that translate leaves those times unchanged.
 func (f *fileClock) noteExplicitTimes(t *thread) {
 	at, size := t.argument(1), uint64(16) // of a struct timeval or timespec
 	switch t.call() {
@@ -113,13 +122,16 @@ func (f *fileClock) translate(stamp uint64, old bool) uint64 {
 // rewriteStat runs after a system call of the stat family, and replaces the file times in its result by virtual times.
 func (f *fileClock) rewriteStat(t *thread) {
 	const size = 128
-	at, changed, fields := t.argument(1), 104, []int{72, 88, 104} // struct stat: st_atim, st_mtim, st_ctim
+	at, ctime, fields := t.argument(1), 104, []int{72, 88, 104} // struct stat: st_atim, st_mtim, st_ctim
 	switch t.call() {
 	case syscall.SYS_NEWFSTATAT:
 		at = t.argument(2)
 	case sysStatx:
-		at, changed, fields = t.argument(4), 96, []int{64, 80, 96, 112} // stx_atime, stx_btime, stx_ctime, stx_mtime
+		at = t.argument(4)
+		ctime = 96
+		fields = []int{64, 80, 96, 112} // stx_atime, stx_btime, stx_ctime, stx_mtime
 	}
+
 	var info [size]byte
 	if t.regs.Rax != 0 || !readMemory(t.proc.id, at, info[:]) {
 		return
@@ -131,7 +143,8 @@ func (f *fileClock) rewriteStat(t *thread) {
 		}
 		return seconds*1e9 + uint64(binary.LittleEndian.Uint32(info[field+8:]))
 	}
-	old := read(changed) < f.marks[0].real
+
+	old := read(ctime) < f.marks[0].real
 	for _, field := range fields {
 		if stamp := read(field); stamp != 0 {
 			copy(info[field:], timespec(f.translate(stamp, old)))

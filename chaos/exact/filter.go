@@ -9,15 +9,23 @@ import (
 	"syscall"
 )
 
+// A seccomp filter selects the system calls at which a thread stops for the scheduler. Such a call is "intercepted".
+// All other calls run at native speed. This file lists the intercepted calls, and builds and installs the filter.
+
 // System call numbers that package syscall lacks.
 const (
-	sysSeccomp     = 317
-	sysExecveat    = 322
-	sysClone3      = 435
-	sysEpollPwait2 = 441
-
-	sysClockAdjtime, sysIOPgetevents, sysPidfdSendSignal, sysIOUringEnter = 305, 333, 424, 426
-	sysFutexWaitv, sysFutexWake, sysFutexWait, sysFutexRequeue            = 449, 454, 455, 456
+	sysClockAdjtime    = 305
+	sysSeccomp         = 317
+	sysExecveat        = 322
+	sysIOPgetevents    = 333
+	sysPidfdSendSignal = 424
+	sysIOUringEnter    = 426
+	sysClone3          = 435
+	sysEpollPwait2     = 441
+	sysFutexWaitv      = 449
+	sysFutexWake       = 454
+	sysFutexWait       = 455
+	sysFutexRequeue    = 456
 )
 
 // commonCalls lists the intercepted system calls: those that start, end, block or wake a thread, or that return
@@ -45,17 +53,22 @@ var addressCalls = []uint32{syscall.SYS_SENDTO, syscall.SYS_RECVFROM}
 
 // BPF opcodes and seccomp return values.
 const (
-	bpfLoad, bpfJumpIfEqual, bpfReturn = 0x20, 0x15, 0x06
-	retTrace, retNotify, retAllow      = 0x7ff00000, 0x7fc00000, 0x7fff0000 // SECCOMP_RET_TRACE, SECCOMP_RET_USER_NOTIF, SECCOMP_RET_ALLOW
+	bpfLoad        = 0x20 // loads the word at an offset of struct seccomp_data
+	bpfJumpIfEqual = 0x15 // skips one number of instructions if that word equals a constant, and another if not
+	bpfReturn      = 0x06
+
+	retTrace  = 0x7ff00000 // SECCOMP_RET_TRACE
+	retNotify = 0x7fc00000 // SECCOMP_RET_USER_NOTIF
+	retAllow  = 0x7fff0000 // SECCOMP_RET_ALLOW
 )
 
 // filter returns a seccomp program, as struct sock_filter entries of eight bytes, that makes the intercepted system
 // calls stop for the tracer. If places is true, it also intercepts mmap calls that let the kernel choose an address. If
-// observes is false, it intercepts lightCalls. Otherwise it intercepts the calls of a full run, including observedCalls
-// and the sending of sigSetxid, and with orders also thread creation. Creating a thread must count as an event, like
-// waking one, because earlier tests determine which of the two Go's runtime does.
-func filter(places, observes, orders bool) []byte {
-	if !observes {
+// full is false, it intercepts lightCalls. Otherwise it intercepts the calls of a full run, including auditedCalls and
+// the sending of sigSetxid, and with orders also thread creation. Creating a thread must count as an event, like waking
+// one, because earlier tests determine which of the two Go's runtime does.
+func filter(places, full, orders bool) []byte {
+	if !full {
 		return filterFor(lightCalls, retTrace, places)
 	}
 	calls := slices.Concat(commonCalls, tracedCalls, auditedCalls, []uint32{syscall.SYS_TGKILL})
@@ -70,33 +83,41 @@ func lightFilter() []byte {
 	return filterFor(slices.Concat(lightCalls, threadStartCalls, cloneCalls), retNotify, false)
 }
 
+// filterFor returns a seccomp program that returns action for calls, and for addressCalls with an address. It allows
+// all other calls. tgkill and mmap are selected by their arguments, as filter describes.
 func filterFor(calls []uint32, action uint32, places bool) []byte {
-	const nr, architecture, first, third, fifth, amd64 = 0, 4, 16, 16 + 2*8, 16 + 4*8, 0xc000003e
+	// The first five are offsets in struct seccomp_data, and amd64 is AUDIT_ARCH_X86_64.
+	const nr, architecture, firstArg, thirdArg, fifthArg, amd64 = 0, 4, 16, 16 + 2*8, 16 + 4*8, 0xc000003e
 	var p []byte
 	add := func(code uint16, yes, no uint8, k uint32) {
 		p = binary.LittleEndian.AppendUint16(p, code)
 		p = binary.LittleEndian.AppendUint32(append(p, yes, no), k)
 	}
+
 	add(bpfLoad, 0, 0, architecture)
 	add(bpfJumpIfEqual, 1, 0, amd64)
 	add(bpfReturn, 0, 0, retAllow)
 	add(bpfLoad, 0, 0, nr)
+
 	if slices.Contains(calls, syscall.SYS_TGKILL) {
 		add(bpfJumpIfEqual, 0, 4, syscall.SYS_TGKILL)
-		add(bpfLoad, 0, 0, third)
+		add(bpfLoad, 0, 0, thirdArg)
 		add(bpfJumpIfEqual, 0, 1, sigSetxid)
 		add(bpfReturn, 0, 0, action)
 		add(bpfReturn, 0, 0, retAllow)
 	}
+
 	if places {
 		add(bpfJumpIfEqual, 0, 6, syscall.SYS_MMAP)
-		add(bpfLoad, 0, 0, first)
+		add(bpfLoad, 0, 0, firstArg)
 		add(bpfJumpIfEqual, 0, 3, 0)
-		add(bpfLoad, 0, 0, first+4) // Go's address hints have a zero lower half
+		add(bpfLoad, 0, 0, firstArg+4) // Go's address hints have a zero lower half
 		add(bpfJumpIfEqual, 0, 1, 0)
 		add(bpfReturn, 0, 0, action)
 		add(bpfReturn, 0, 0, retAllow)
 	}
+
+	// One of calls jumps to the last instruction, and one of addressCalls to the check of its fifth argument.
 	for i, call := range calls {
 		add(bpfJumpIfEqual, uint8(len(calls)-i+len(addressCalls)+3), 0, call)
 	}
@@ -104,7 +125,7 @@ func filterFor(calls []uint32, action uint32, places bool) []byte {
 		add(bpfJumpIfEqual, uint8(len(addressCalls)-i), 0, call)
 	}
 	add(bpfReturn, 0, 0, retAllow)
-	add(bpfLoad, 0, 0, fifth)
+	add(bpfLoad, 0, 0, fifthArg)
 	add(bpfJumpIfEqual, 0, 1, 0)
 	add(bpfReturn, 0, 0, retAllow)
 	add(bpfReturn, 0, 0, action)

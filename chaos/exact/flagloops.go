@@ -15,7 +15,8 @@ import (
 // flow holds the decoded instructions of a function, for control-flow analysis.
 type flow struct {
 	table *functions
-	code  []instruction
+	// code lists the function's instructions in address order.
+	code []instruction
 }
 
 // deadEnds lists name prefixes of functions that panic, grow the stack or fail a test. The control-flow analysis stops
@@ -27,14 +28,20 @@ var deadEnds = []string{"runtime.panic", "runtime.gopanic", "runtime.goPanic", "
 // counter can replace. Instructions that have a breakpoint in taken are not chosen.
 func (f function) flagLoops(taken map[uint64]*breakpoint) (sites []instruction) {
 	w := flow{f.table, slices.Collect(f.instructions())}
-	var back []addressRange
+
+	// A backward jump closes a loop. An unconditional jump to the entry is left out: it ends the path that grows the
+	// stack.
+	var loops []addressRange
 	for _, in := range w.code {
 		if in.jumps() && in.target() <= in.at && (in.target() > f.entry || in.branches()) {
-			back = append(back, addressRange{in.target(), in.next})
+			loops = append(loops, addressRange{in.target(), in.next})
 		}
 	}
+
+	// Each conditional jump inside a loop may be the test of a flag.
 	for i, in := range w.code {
-		if !in.branches() || !slices.ContainsFunc(back, func(r addressRange) bool { return r.from <= in.at && in.at < r.to }) {
+		contains := func(r addressRange) bool { return r.from <= in.at && in.at < r.to }
+		if !in.branches() || !slices.ContainsFunc(loops, contains) {
 			continue
 		}
 		if read, found := w.flagRead(i); found {
@@ -53,6 +60,7 @@ func (w flow) counterSite(stay uint64, branch int, taken map[uint64]*breakpoint)
 	body, _ := w.reach(stay, branch, -1)
 	for i, in := range w.code {
 		if body[i] && in.movable() && taken[in.at] == nil {
+			// The instruction runs in every iteration if no path reaches the branch without it.
 			if others, _ := w.reach(stay, branch, i); !others[branch] {
 				return w.code[i : i+1]
 			}
@@ -66,21 +74,26 @@ func (w flow) counterSite(stay uint64, branch int, taken map[uint64]*breakpoint)
 func (w flow) flagRead(branch int) (read instruction, found bool) {
 	const farthest = 6 // maximum instructions between the read and the comparison, such as spills and padding
 	i := branch - 1
-	for i > 0 && (w.code[i].pads() || w.code[i].loads() || w.code[i].movable()) { // these keep the flags
+	for i > 0 && (w.code[i].pads() || w.code[i].loads() || w.code[i].movable()) { // these keep the CPU's flags
 		i--
 	}
 	if i < 0 || !w.code[i].comparesWithConstant() {
 		return read, false
 	}
+
 	compare := w.code[i]
 	if compare.memory {
 		return compare, true
 	}
+
+	// The comparison is of a register. Find the load or call that has set it. Of the runtime's functions, only the
+	// receive of a select with a default case reads a flag.
 	for _, in := range slices.Backward(w.code[max(i-farthest, 0):i]) {
 		switch {
 		case in.opcode == opCall:
 			name := w.table.nameAt(in.target())
-			return in, compare.operand == rax && (name == "runtime.selectnbrecv" || !strings.HasPrefix(name, "runtime."))
+			return in, compare.operand == rax &&
+				(name == "runtime.selectnbrecv" || !strings.HasPrefix(name, "runtime."))
 		case in.calls():
 			return in, compare.operand == rax
 		case in.loads() && in.register == compare.operand:
@@ -92,10 +105,12 @@ func (w flow) flagRead(branch int) (read instruction, found bool) {
 	return read, false
 }
 
-// loopSuccessor checks that the conditional jump with index branch is the only exit of a loop that waits for a flag. If so,
-// it returns the address of the jump's successor inside the loop. read is the instruction that reads the flag.
+// loopSuccessor checks that the conditional jump with index branch is the only exit of a loop that waits for a flag. If
+// so, it returns the address of the jump's successor inside the loop. read is the instruction that reads the flag.
 func (w flow) loopSuccessor(branch int, read instruction) (stay uint64, found bool) {
 	in := w.code[branch]
+	// Either successor may be the one inside the loop. It must always lead back to the branch, and the other one must
+	// be able to leave the function.
 	for _, way := range [][2]uint64{{in.next, in.target()}, {in.target(), in.next}} {
 		body, leaves := w.reach(way[0], branch, -1)
 		if leaves || !body[branch] {
@@ -108,9 +123,9 @@ func (w flow) loopSuccessor(branch int, read instruction) (stay uint64, found bo
 	return 0, false
 }
 
-// flagIsShared guesses whether the flag that a loop reads is shared with another goroutine. That is assumed if the loop calls
-// a mutex method, or if the read looks atomic: a separate load that is not from the stack. The compiler folds a plain
-// load into its comparison, but never an atomic one.
+// flagIsShared guesses whether the flag that a loop reads is shared with another goroutine. That is assumed if the loop
+// calls a mutex method, or if the read looks atomic: a separate load that is not from the stack. The compiler folds a
+// plain load into its comparison, but never an atomic one.
 func (w flow) flagIsShared(body []bool, read instruction) bool {
 	for i, in := range w.code {
 		if body[i] && strings.Contains(w.callee(in), "Mutex).") {
@@ -128,13 +143,17 @@ func (w flow) reach(from uint64, end, avoid int) (reached []bool, leaves bool) {
 		i, found := slices.BinarySearchFunc(w.code, todo[len(todo)-1], func(in instruction, at uint64) int {
 			return cmp.Compare(in.at, at)
 		})
-		if todo = todo[:len(todo)-1]; !found || w.code[i].leaves() {
+		todo = todo[:len(todo)-1]
+		if !found || w.code[i].leaves() {
 			return reached, true
 		}
+
 		in, seen := w.code[i], reached[i]
-		if reached[i] = true; seen || i == end || i == avoid || in.opcode == int3 || w.endsPath(in) {
+		reached[i] = true
+		if seen || i == end || i == avoid || in.opcode == int3 || w.endsPath(in) {
 			continue
 		}
+
 		if in.jumps() {
 			todo = append(todo, in.target())
 		}
@@ -145,9 +164,12 @@ func (w flow) reach(from uint64, end, avoid int) (reached []bool, leaves bool) {
 	return reached, false
 }
 
+// endsPath reports whether the instruction calls one of deadEnds.
 func (w flow) endsPath(in instruction) bool {
 	name := w.callee(in)
-	return name != "" && slices.ContainsFunc(deadEnds, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+	return name != "" && slices.ContainsFunc(deadEnds, func(prefix string) bool {
+		return strings.HasPrefix(name, prefix)
+	})
 }
 
 // callee returns the name of the function that an instruction calls directly, or "".

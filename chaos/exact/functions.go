@@ -17,13 +17,28 @@ import (
 // functions is a Go program's function table, pclntab, which stripped programs have too. Package debug/gosym reads it,
 // but does not list where lines begin. The layout is that of pcHeader and _func in Go's runtime, since Go 1.20.
 type functions struct {
-	count                              int
-	names, units, files, values, index tableBytes
-	base                               uint64 // the address to which the table's offsets are relative
-	text                               []byte // the code, as in the file
-	textAt                             uint64
-	goroot                             string            // the folder of the standard library's sources
-	effects                            map[uint64]effect // cache of effectOfCall, by the function's entry address
+	// count is the number of functions.
+	count int
+	// names holds the functions' names as C strings (funcnametab).
+	names tableBytes
+	// units holds the offsets into files for the source files of each compilation unit (cutab).
+	units tableBytes
+	// files holds the paths of source files as C strings (filetab).
+	files tableBytes
+	// values holds the PC-value tables (pctab); see function.pcValues.
+	values tableBytes
+	// index holds two offsets for each function, of its code and of its record, and then the records (functab).
+	index tableBytes
+	// base is the address to which the table's code offsets are relative.
+	base uint64
+	// text is the program's code, as it is in the file.
+	text []byte
+	// textAt is the address of text in the process.
+	textAt uint64
+	// goroot is the folder of the standard library's sources.
+	goroot string
+	// effects caches the results of effectOfCall, by the function's entry address.
+	effects map[uint64]effect
 }
 
 // tableBytes is a section of the function table. Reads beyond its end yield zeros instead of panicking.
@@ -46,9 +61,13 @@ func (p tableBytes) text() string {
 
 // function is one entry of the table.
 type function struct {
-	table      *functions
-	entry, end uint64
-	record     tableBytes
+	table *functions
+	// entry is the address of the function's first instruction.
+	entry uint64
+	// end is the address after its code.
+	end uint64
+	// record begins with its runtime._func.
+	record tableBytes
 }
 
 // The indexes of the 32-bit words in a function's record (runtime._func) that locate its name, file table, line table
@@ -84,18 +103,22 @@ func (p *process) dropFunctions() {
 	if len(p.file) > 0 {
 		_ = syscall.Munmap(p.file)
 	}
-	p.file, p.table = nil, nil
+	p.file = nil
+	p.table = nil
 }
 
+// readFunctions parses the function table in p.file. It returns nil if the table or the switch points are missing, or
+// the layout is unknown.
 func (p *process) readFunctions() *functions {
 	f, err := elf.NewFile(bytes.NewReader(p.file))
 	if err != nil {
 		return nil
 	}
-	section, text, e := functionTable(f), f.Section(".text"), p.switchPoints()
-	if section == nil || text == nil || e == nil {
+	section, text, switches := functionTable(f), f.Section(".text"), p.switchPoints()
+	if section == nil || text == nil || switches == nil {
 		return nil
 	}
+
 	contents := func(s *elf.Section) tableBytes {
 		rest := p.file[min(s.Offset, uint64(len(p.file))):]
 		return rest[:min(s.Size, uint64(len(rest)))]
@@ -105,27 +128,30 @@ func (p *process) readFunctions() *functions {
 	if all.word(0) != magic {
 		return nil
 	}
-	field := func(i int) tableBytes { return all.from(all.word(2 * i)) } // of 64 bits
+
+	// The header's fields have 64 bits. Those from index 4 on are the offsets of the table's sections.
+	field := func(i int) tableBytes { return all.from(all.word(2 * i)) }
 	table := &functions{names: field(4), units: field(5), files: field(6), values: field(7), index: field(8),
 		text: contents(text), textAt: text.Addr + p.entryPoint - f.Entry, effects: map[uint64]effect{}}
 	table.count = min(int(all.word(2)), len(table.index)/8)
+
 	main, found := table.named("runtime.main")
-	if !found || !table.locate(e) {
+	if !found || !table.locate(switches) {
 		return nil
 	}
 	table.goroot = strings.TrimSuffix(main.file(), "runtime/proc.go")
 	return table
 }
 
-// locate computes fs.base, the address to which the table's code offsets are relative. It uses e.at[0], the address of
-// the last instruction of the runtime's gogo function. As a check, it reports whether e.at[1] then lies in
-// runtime.systemstack.
-func (fs *functions) locate(e *switchPoints) bool {
+// locate computes fs.base, the address to which the table's code offsets are relative. It uses switches.at[0], the
+// address of the last instruction of the runtime's gogo function. As a check, it reports whether switches.at[1] then
+// lies in runtime.systemstack.
+func (fs *functions) locate(switches *switchPoints) bool {
 	const aligned, jump = 32, 2 // function alignment, and size of gogo's last instruction
 	gogo, found := fs.named("gogo")
-	fs.base = (e.at[0]+jump+aligned-1)&^(aligned-1) - gogo.end
-	other, _ := fs.named("runtime.systemstack")
-	return found && other.entry <= e.at[1] && e.at[1] < other.end
+	fs.base = (switches.at[0]+jump+aligned-1)&^(aligned-1) - gogo.end
+	systemstack, _ := fs.named("runtime.systemstack")
+	return found && systemstack.entry <= switches.at[1] && switches.at[1] < systemstack.end
 }
 
 // at returns the i-th function in address order.

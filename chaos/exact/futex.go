@@ -6,10 +6,15 @@ import "syscall"
 
 // The operations of futex that programs use.
 const (
-	futexWait, futexWake, futexRequeue, futexCompareRequeue = 0, 1, 3, 4
-	futexWaitBits, futexWakeBits                            = 9, 10
-	futexOperation                                          = 0x7f
-	everyBit                                                = ^uint32(0)
+	futexWait           = 0
+	futexWake           = 1
+	futexRequeue        = 3
+	futexCompareRequeue = 4
+	futexWaitBits       = 9
+	futexWakeBits       = 10
+
+	// futexOperation masks the flags out of the call's second argument.
+	futexOperation = 0x7f
 )
 
 // futexes emulates the futex system call, so that the kernel never decides which thread wakes.
@@ -25,19 +30,21 @@ func (fx *futexes) handle(t *thread) {
 	case futexWait, futexWaitBits:
 		fx.wait(t, at, operation)
 	case futexWake, futexWakeBits:
-		t.answer(fx.wake(t.proc, at, count, everyBit))
+		t.answer(fx.wake(t.proc, at, count))
 	case futexCompareRequeue, futexRequeue:
-		if word, _ := readWord(t, at, 4); operation == futexCompareRequeue && uint32(word) != uint32(t.argument(5)) {
+		word, _ := readWord(t, at, 4)
+		if operation == futexCompareRequeue && uint32(word) != uint32(t.argument(5)) {
 			t.fail(syscall.EAGAIN)
 			return
 		}
-		n := fx.wake(t.proc, at, count, everyBit)
+		n := fx.wake(t.proc, at, count)
 		t.answer(n + fx.requeue(t.proc, at, t.argument(4), int64(int32(t.argument(3)))))
 	default:
 		t.stopAtReturn, t.mayBlock = true, true
 	}
 }
 
+// wait deschedules the thread if the futex word at the address at still has the value that the thread expects.
 func (fx *futexes) wait(t *thread, at, operation uint64) {
 	word, ok := readWord(t, at, 4)
 	if !ok {
@@ -48,6 +55,8 @@ func (fx *futexes) wait(t *thread, at, operation uint64) {
 		t.fail(syscall.EAGAIN)
 		return
 	}
+
+	// The timeout of futexWait is relative, and that of futexWaitBits is absolute.
 	var until uint64
 	if t.argument(3) != 0 {
 		until, _ = readTimespec(t, t.argument(3))
@@ -56,17 +65,18 @@ func (fx *futexes) wait(t *thread, at, operation uint64) {
 		}
 		until = toDeadline(until)
 	}
+
 	t.futex = at
 	if t == t.proc.sysmon.thread && until != 0 {
-		until = 0 // it is woken on demand, and never advances the clock
+		until = 0 // sysmon is woken on demand, and never advances the clock
 		t.proc.sysmon.parked = true
 	}
 	fx.queue.wait(until)
 }
 
 // wake wakes up to count threads that wait at an address. It returns the number woken. Only threads of p are
-// considered, even if another process shares the memory. The bit mask is ignored.
-func (fx *futexes) wake(p *process, at uint64, count int64, _ uint32) int64 {
+// considered, even if another process shares the memory. The bit mask of futexWakeBits is ignored.
+func (fx *futexes) wake(p *process, at uint64, count int64) int64 {
 	n := int64(0)
 	for i := 0; i < len(fx.queue.waiting) && n < count; {
 		w := fx.queue.waiting[i]

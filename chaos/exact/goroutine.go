@@ -16,34 +16,41 @@ import (
 // Go's sysmon can preempt only a running goroutine. Most system calls are made by Go's scheduler or during a
 // stop-the-world pause, when no goroutine runs. Preempting only at system calls would miss a program whose goroutines
 // make none. A thread whose time slice is over therefore continues until it next enters a goroutine, where it stops at
-// a breakpoint in the runtime.
+// a breakpoint in the runtime. The two instructions at which a thread enters a goroutine are called switch points.
 
 // Byte offsets in Go's runtime structures. The runtime's own assembly depends on the same offsets.
 const (
-	gOffsetM       = 48 // g.m
-	mOffsetG0      = 0  // m.g0
-	tlsSearchBytes = 512
+	gOffsetM  = 48 // g.m, the thread that runs a goroutine
+	mOffsetG0 = 0  // m.g0, the goroutine on which a thread runs Go's scheduler
 )
 
-// switchPatterns lists the machine code patterns that locate the instructions at which a thread enters a goroutine. begins is
-// the start of the instruction, and before the code that precedes it.
+// tlsSearchBytes is the number of bytes of thread-local storage that thread.goroutine searches.
+const tlsSearchBytes = 512
+
+// switchPatterns lists the machine code patterns that locate the switch points.
 var switchPatterns = [...]struct {
-	kind           int // index into entrance.at
-	before, begins []byte
+	kind   int    // the index into switchPoints.at
+	before []byte // the code that precedes the switch point
+	begins []byte // the first bytes of the switch point's instruction
 }{
-	{0, []byte{0, 0, 0, 0, 0x48, 0x8b, 0x5b, 0x08}, []byte{0xff, 0xe3}},                   // gogo: the jump at its end
-	{1, []byte{0x48, 0x89, 0xfa, 0x48, 0x8b, 0x3f, 0xff, 0xd7}, []byte{0x64}},             // systemstack: after the call of its function
-	{1, []byte{0x48, 0x89, 0xfa, 0x48, 0x8b, 0x3f, 0xff, 0xd7}, []byte{0x48, 0xc7, 0xc1}}, // the same with -buildmode=pie
+	// The jump at the end of gogo.
+	{0, []byte{0, 0, 0, 0, 0x48, 0x8b, 0x5b, 0x08}, []byte{0xff, 0xe3}},
+	// The instruction after the call in systemstack.
+	{1, []byte{0x48, 0x89, 0xfa, 0x48, 0x8b, 0x3f, 0xff, 0xd7}, []byte{0x64}},
+	// The same with -buildmode=pie.
+	{1, []byte{0x48, 0x89, 0xfa, 0x48, 0x8b, 0x3f, 0xff, 0xd7}, []byte{0x48, 0xc7, 0xc1}},
 }
 
 // switchPoints holds the addresses at which a program's threads enter goroutines.
 type switchPoints struct {
-	at       [2]uint64 // the addresses; 0: not found
-	original [2]byte   // the original code under the breakpoints
+	// at[0] is the jump at the end of runtime.gogo. at[1] follows the call in runtime.systemstack. 0 means not found.
+	at [2]uint64
+	// original holds the first byte of code at each address, which a breakpoint replaces.
+	original [2]byte
 }
 
-// findSwitchPoints searches the executable of process id for the machine code patterns in entries, and returns their
-// addresses in the process. start is the address of the program's entry point in the process.
+// findSwitchPoints searches the executable of process id for the machine code patterns in switchPatterns, and returns
+// their addresses in the process. start is the address of the program's entry point in the process.
 func findSwitchPoints(id int, start uint64) (*switchPoints, error) {
 	f, err := elf.Open(fmt.Sprintf("/proc/%d/exe", id))
 	if err != nil {
@@ -54,20 +61,22 @@ func findSwitchPoints(id int, start uint64) (*switchPoints, error) {
 	if text == nil {
 		return nil, fmt.Errorf("process %d has no code", id)
 	}
+
 	const size = 1 << 17
 	e, code := new(switchPoints), make([]byte, size)
-	for from := uint64(0); from < text.Size; from += size - 16 { // overlap, so that no entry spans two chunks
+	for from := uint64(0); from < text.Size; from += size - 16 { // overlap, so that no pattern spans two chunks
 		n, err := text.ReadAt(code, int64(from))
 		if err != nil && err != io.EOF {
 			return nil, err
 		}
-		for _, entry := range switchPatterns {
-			if e.at[entry.kind] != 0 {
+		for _, pattern := range switchPatterns {
+			if e.at[pattern.kind] != 0 {
 				continue
 			}
-			if i, at := entry.kind, bytes.Index(code[:n], slices.Concat(entry.before, entry.begins)); at >= 0 {
-				at += len(entry.before)
-				e.at[i], e.original[i] = text.Addr+from+uint64(at)+start-f.Entry, code[at]
+			if i, at := pattern.kind, bytes.Index(code[:n], slices.Concat(pattern.before, pattern.begins)); at >= 0 {
+				at += len(pattern.before)
+				e.at[i] = text.Addr + from + uint64(at) + start - f.Entry
+				e.original[i] = code[at]
 			}
 		}
 		if e.at[0] != 0 && e.at[1] != 0 {
@@ -80,8 +89,8 @@ func findSwitchPoints(id int, start uint64) (*switchPoints, error) {
 // int3 is the opcode of the x86 breakpoint instruction.
 const int3 = 0xcc
 
-// setBreakpoints sets breakpoints at the addresses where the threads of process id enter goroutines, or removes them if set is
-// false.
+// setBreakpoints sets breakpoints at the addresses where the threads of process id enter goroutines, or removes them if
+// set is false.
 func (e *switchPoints) setBreakpoints(id int, set bool) {
 	for i, at := range e.at {
 		code := e.original[i]
@@ -92,13 +101,15 @@ func (e *switchPoints) setBreakpoints(id int, set bool) {
 	}
 }
 
-// goroutine returns the thread's current goroutine, or 0 if it is unknown. Go keeps it in thread-local storage.
+// goroutine returns the address of the thread's current g, or 0 if it is unknown. Go keeps it in thread-local storage.
 func (t *thread) goroutine() uint64 {
 	p := t.proc
 	var words [tlsSearchBytes]byte
 	if !p.isGo || !readMemory(p.id, t.regs.Fs_base-tlsSearchBytes, words[:]) {
 		return 0
 	}
+
+	// The slot's offset is not known, so each word is tried. A word is a g if g.m.g0.m equals g.m.
 	for at := len(words) - 8; at >= 0; at -= 8 {
 		g := binary.LittleEndian.Uint64(words[at:])
 		if g == 0 || g%8 != 0 {
@@ -117,8 +128,8 @@ func (t *thread) onG0() bool {
 	return g != 0 && t.proc.word(t.proc.word(g+gOffsetM)+mOffsetG0) == g
 }
 
-// dumpStacks makes a Go program print all goroutine stacks, this thread's first. If the thread is just entering a goroutine,
-// the stack starts in that goroutine's code rather than the scheduler's.
+// dumpStacks makes a Go program print all goroutine stacks, this thread's first. If the thread is just entering a
+// goroutine, the stack starts in that goroutine's code rather than the scheduler's.
 func (t *thread) dumpStacks() {
 	if e := t.proc.switches; e != nil && t.regsDirty && t.regs.Rip == e.at[0] {
 		t.regs.Rip = t.regs.Rbx // emulate the jump
@@ -143,14 +154,15 @@ func (p *process) switchPoints() *switchPoints {
 	return p.switches
 }
 
-// inSystemStack reports whether the thread is running runtime code under runtime.systemstack on behalf of a goroutine, as it
-// does when the runtime has stopped the world.
+// inSystemStack reports whether the thread is running runtime code under runtime.systemstack on behalf of a goroutine,
+// as it does when the runtime has stopped the world.
 func (t *thread) inSystemStack() bool {
 	const deepest = 12
 	e, frame := t.proc.switchPoints(), t.regs.Rbp
 	if e == nil {
 		return false
 	}
+
 	for range deepest {
 		var words [16]byte // the previous frame pointer and the return address
 		if !readMemory(t.proc.id, frame, words[:]) {
@@ -164,18 +176,21 @@ func (t *thread) inSystemStack() bool {
 	return false
 }
 
-// entersRuntimeGoroutine reports whether a thread at the end of gogo is entering a goroutine that has only runtime code on its
-// stack.
+// entersRuntimeGoroutine reports whether a thread at the end of gogo is entering a goroutine that has only runtime code
+// on its stack.
 func (t *thread) entersRuntimeGoroutine() bool {
 	p := t.proc
 	table := p.functions()
 	if table == nil {
 		return false
 	}
-	for at, frame := t.regs.Rbx, t.regs.Rbp; strings.HasPrefix(table.nameAt(at), "runtime."); at, frame = p.word(frame+8), p.word(frame) {
+
+	at, frame := t.regs.Rbx, t.regs.Rbp // gogo jumps to the address in rbx
+	for strings.HasPrefix(table.nameAt(at), "runtime.") {
 		if frame == 0 {
 			return true
 		}
+		at, frame = p.word(frame+8), p.word(frame)
 	}
 	return false
 }

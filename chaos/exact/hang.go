@@ -28,13 +28,20 @@ type hangDetector struct {
 	lifecycle *lifecycle
 	tests     *testSeeder
 
-	detectsDeadlocks bool       // deadlock detection is on (Options.Deadlocks)
-	inspector        *inspector // lists the program's goroutines; nil if that is not possible
-	inspecting       bool
-	finding          *Finding
-	limit            time.Time // in real time; zero for none
-	quitSent         bool      // SIGQUIT was sent
-	checkingLeaks    bool      // leakCheck is using the inspector
+	// detectsDeadlocks is Options.Deadlocks.
+	detectsDeadlocks bool
+	// inspector lists the program's goroutines. It is nil if that is not needed or not possible.
+	inspector *inspector
+	// inspecting is set from a call of inspect until its list is complete.
+	inspecting bool
+	// finding is the result of Run.Finding.
+	finding *Finding
+	// limit is the real time at which enforceLimit next acts. Zero means never.
+	limit time.Time
+	// quitSent is set once the program was sent SIGQUIT.
+	quitSent bool
+	// checkingLeaks is set while leakCheck is using the inspector.
+	checkingLeaks bool
 }
 
 // grace is the real time that a program gets to list its goroutines before it is ended by force.
@@ -54,12 +61,13 @@ func (h *hangDetector) abort(kind FindingKind) {
 		h.quit()
 		return
 	}
+
 	h.inspect(false, func(all goroutines) {
 		h.recordFinding(kind, all)
 		h.kill()
 	})
 	if t := h.queue.current; t != nil && t.preemptible() {
-		h.sysmon.preempt(t) // it may spin
+		h.sysmon.preempt(t) // a spinning goroutine would keep the listing from running
 	}
 }
 
@@ -70,7 +78,8 @@ func (h *hangDetector) quit() {
 		h.kill()
 		return
 	}
-	h.quitSent, h.limit = true, time.Now().Add(grace)
+	h.quitSent = true
+	h.limit = time.Now().Add(grace)
 	_ = syscall.Kill(h.procs.root.id, syscall.SIGQUIT)
 	h.lifecycle.applySignals()
 }
@@ -97,11 +106,13 @@ func (h *hangDetector) enforceLimit() {
 func (h *hangDetector) checkDeadlock() bool {
 	const retransmission = 1500 * time.Millisecond // TCP may still deliver something, by the real clock
 	i := h.idle
-	if !h.detectsDeadlocks || h.finding != nil || i.realStart.IsZero() || i.resumes != h.progress.resumes || i.nap < longestNap {
+	longIdle := !i.realStart.IsZero() && i.resumes == h.progress.resumes && i.nap >= longestNap
+	if !h.detectsDeadlocks || h.finding != nil || !longIdle {
 		return false
 	}
+
 	connected := slices.ContainsFunc(h.procs.all, func(p *process) bool { return p.isConnected() })
-	if connected && time.Since(i.realStart) < retransmission || h.mayBeWoken() {
+	if (connected && time.Since(i.realStart) < retransmission) || h.mayBeWoken() {
 		return false
 	}
 	h.abort(Deadlock)
@@ -116,8 +127,10 @@ func (h *hangDetector) mayBeStuck() bool {
 		h.tests.current == "" {
 		return false
 	}
+
+	// Each check costs a garbage collection, so the next one needs four times as many calls.
 	calls := (h.progress.calls - h.tests.startCalls) >> (2 * h.tests.stuckChecks)
-	return calls >= manyCalls || calls >= fewCalls && time.Duration(h.clock.now()-h.tests.startTime) >= 10*time.Second
+	return calls >= manyCalls || (calls >= fewCalls && time.Duration(h.clock.now()-h.tests.startTime) >= 10*time.Second)
 }
 
 // checkStuck is called before the scheduler picks the next thread. If mayBeStuck says so, it runs Go's leak detection,
@@ -142,12 +155,14 @@ func (h *hangDetector) mayBeWoken() bool {
 	if h.external.followsRealTime() {
 		return true
 	}
-	if h.tests.current == "" && (h.network.listens && !h.network.private || h.awaitsSignals()) {
+	if h.tests.current == "" && ((h.network.listens && !h.network.private) || h.awaitsSignals()) {
 		return true
 	}
+
 	for _, t := range slices.Concat(h.queue.blockedInCall, h.queue.waiting) {
 		fds, known := t.awaitedDescriptors()
-		if !known || slices.ContainsFunc(fds, func(fd uint64) bool { return h.external.leadsOutside(t.proc.descriptor(fd)) }) {
+		external := func(fd uint64) bool { return h.external.leadsOutside(t.proc.descriptor(fd)) }
+		if !known || slices.ContainsFunc(fds, external) {
 			return true
 		}
 	}
@@ -163,6 +178,8 @@ func (h *hangDetector) awaitsSignals() bool {
 	if table == nil {
 		return true
 	}
+
+	// Each frame holds the previous frame pointer, and then the return address.
 	for _, t := range p.threads {
 		for frame, depth := t.regs.Rbp, 0; frame != 0 && depth < deepest; frame, depth = p.word(frame), depth+1 {
 			if table.nameAt(p.word(frame+8)) == "os/signal.signal_recv" {

@@ -7,9 +7,12 @@ import "syscall"
 // hook is a breakpoint in Go's runtime or in package testing, with the function that the scheduler calls when a thread
 // hits it.
 type hook struct {
-	code       byte // the byte under the breakpoint
-	persistent bool // keep the hook after a hit, instead of removing it
-	hit        func(*thread)
+	// code is the original byte under the breakpoint.
+	code byte
+	// persistent keeps the hook after a hit. Other hooks are removed.
+	persistent bool
+	// hit is called with the thread that has hit the hook.
+	hit func(*thread)
 }
 
 // hookOnce sets a breakpoint at an address. When the next thread reaches it, the scheduler calls the callback before
@@ -47,11 +50,16 @@ func (st *stepper) hitHook(t *thread) bool {
 	if h == nil {
 		return false
 	}
-	t.regs.Rip, t.regsDirty, st.progress.invisibleStop = at, true, true
+
+	// The thread goes back to the original instruction.
+	t.regs.Rip = at
+	t.regsDirty = true
+	st.progress.invisibleStop = true
 	_ = poke(t.id, at, []byte{h.code})
 	if !h.persistent {
 		delete(p.hooks, at)
 	}
+
 	h.hit(t)
 	if h.persistent {
 		st.progress.invisibleStop = st.stepOver(t)
@@ -68,7 +76,11 @@ func (t *thread) callInstead(site instruction, f function, arguments [4]uint64, 
 	r := &t.regs
 	r.Rsp -= 8
 	t.proc.setWord(r.Rsp, site.next)
-	r.Rip, r.Rax, r.Rbx, r.Rcx, r.Rdi = f.entry, arguments[0], arguments[1], arguments[2], arguments[3]
+	r.Rip = f.entry
+	r.Rax = arguments[0]
+	r.Rbx = arguments[1]
+	r.Rcx = arguments[2]
+	r.Rdi = arguments[3]
 	t.regsDirty = true
 	t.proc.hookOnce(site.next, func(t *thread) {
 		t.regs.Rip = site.at
@@ -85,11 +97,18 @@ func (t *thread) skipCall(site instruction, result uint64) {
 // thread must be stopped at a trap or a fault, and the call must not be an intercepted one.
 func (t *thread) injectCall(call uint64, a, b, c uint64) bool {
 	r := t.regs
-	r.Rip, r.Orig_rax, r.Rax, r.Rdi, r.Rsi, r.Rdx = syscallCode, ^uint64(0), call, a, b, c
+	r.Rip = syscallCode
+	r.Orig_rax = ^uint64(0)
+	r.Rax = call
+	r.Rdi = a
+	r.Rsi = b
+	r.Rdx = c
 	t.regsDirty = true
 	if syscall.PtraceSetRegs(t.id, &r) != nil {
 		return false
 	}
+
+	// The call has returned when the step ends in SIGTRAP. A signal for the program is kept until the thread resumes.
 	for {
 		_ = syscall.PtraceSingleStep(t.id)
 		_, status, err := waitForStop(oneThread, t.id, 0)

@@ -16,8 +16,8 @@ const (
 	maxHostSlowdown = 5
 )
 
-// hostSlowdown returns how many times longer a typical worker takes on this host than on a fast one. It scales only the
-// limits that end in a warning, so a run without one does not depend on it.
+// hostSlowdown returns how many times longer a typical flag loop (laps.go) takes on this host than on a fast one. It
+// scales only the limits that end in a warning, so a run without warnings does not depend on it.
 var hostSlowdown = sync.OnceValue(func() float64 {
 	return min(max(float64(timeLap())/float64(referenceLap), 1), maxHostSlowdown)
 })

@@ -15,12 +15,17 @@ import (
 
 // image is a loaded program that has not started yet. Its methods remove what would differ between runs.
 type image struct {
-	in         *injection
-	random     uint64 // address of the AT_RANDOM bytes
-	vdso       uint64
-	entryPoint uint64 // the program's entry point, not the dynamic linker's
+	// in executes system calls in the program.
+	in *injection
+	// random is the address of the AT_RANDOM bytes.
+	random uint64
+	// vdso is the address of the vDSO, or 0 if there is none.
+	vdso uint64
+	// entryPoint is the address of the program's entry point, not the dynamic linker's.
+	entryPoint uint64
 }
 
+// newImage reads the auxiliary vector of the stopped process id, and begins an injection in it.
 func newImage(id int) (*image, error) {
 	auxv, err := os.ReadFile(fmt.Sprintf("/proc/%d/auxv", id))
 	if err != nil {
@@ -65,12 +70,14 @@ func (m *image) attach(c *clock) error {
 	if err := m.attachPage(c); err != nil {
 		return err
 	}
-	if err := m.mapPage(codePage, syscall.PROT_EXEC, syscall.MAP_PRIVATE|syscall.MAP_ANONYMOUS, ^uint64(0)); err != nil {
+	const flags = syscall.MAP_PRIVATE | syscall.MAP_ANONYMOUS
+	if err := m.mapPage(codePage, syscall.PROT_EXEC, flags, ^uint64(0)); err != nil {
 		return err
 	}
 	return errors.Join(poke(m.in.id, syscallCode, []byte{0x0f, 0x05}), m.replaceClock())
 }
 
+// attachPage maps the clock page into the program: as a System V segment, or through the tracer's descriptor in /proc.
 func (m *image) attachPage(c *clock) error {
 	if c.segment >= 0 {
 		if _, err := m.in.call(syscall.SYS_SHMAT, uint64(c.segment), clockPage, 0); err != nil {
@@ -78,6 +85,7 @@ func (m *image) attachPage(c *clock) error {
 		}
 		return nil
 	}
+
 	path := fmt.Sprintf("/proc/%d/fd/%d\x00", os.Getpid(), c.fd)
 	at := (m.in.savedRegs.Rsp - 4096) &^ 15 // below the stack
 	if err := poke(m.in.id, at, []byte(path)); err != nil {
@@ -87,12 +95,15 @@ func (m *image) attachPage(c *clock) error {
 	if err != nil {
 		return fmt.Errorf("open the clock: %w", err)
 	}
+
 	if err := m.mapPage(clockPage, syscall.PROT_WRITE, syscall.MAP_SHARED, fd); err != nil {
 		return err
 	}
 	if _, err := m.in.call(syscall.SYS_CLOSE, fd); err != nil {
 		return err
 	}
+
+	// The path contains the tracer's PID, which differs between runs, so it must not stay in the program's memory.
 	return poke(m.in.id, at, make([]byte, len(path)))
 }
 
@@ -117,6 +128,7 @@ func (m *image) replaceClock() error {
 	if m.vdso == 0 {
 		return nil // without a vDSO, programs make system calls, which are intercepted
 	}
+
 	symbols, err := m.symbols()
 	if err != nil {
 		return fmt.Errorf("read the vDSO: %w", err)
@@ -134,6 +146,7 @@ func (m *image) replaceClock() error {
 	return nil
 }
 
+// symbols returns the dynamic symbols of the program's vDSO.
 func (m *image) symbols() ([]elf.Symbol, error) {
 	data := make([]byte, 2*pageSize)
 	if !readMemory(m.in.id, m.vdso, data) { // it may have one page only

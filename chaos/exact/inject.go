@@ -8,14 +8,20 @@ import (
 	"syscall"
 )
 
-// injection executes system calls in a program that has not started yet.
+// injection executes system calls in a program that has not started yet. It temporarily replaces the program's next
+// instruction by a syscall instruction, and single-steps that for each call.
 type injection struct {
-	id        int
+	// id is the process ID.
+	id int
+	// savedRegs holds the registers from before the injection.
 	savedRegs syscall.PtraceRegs
-	code      [8]byte
-	signals   []syscall.Signal
+	// code holds the original bytes at the instruction pointer.
+	code [8]byte
+	// signals lists the signals that arrived during the injection.
+	signals []syscall.Signal
 }
 
+// inject begins an injection in the stopped process id. The method restore ends it.
 func inject(id int) (*injection, error) {
 	in := &injection{id: id}
 	if err := syscall.PtraceGetRegs(id, &in.savedRegs); err != nil {
@@ -27,20 +33,24 @@ func inject(id int) (*injection, error) {
 	return in, poke(id, in.savedRegs.Rip, append([]byte{0x0f, 0x05}, in.code[2:]...)) // syscall
 }
 
+// call executes the system call nr in the program, and returns its result.
 func (in *injection) call(nr uint64, args ...uint64) (uint64, error) {
 	r := in.savedRegs
-	r.Rax, r.Orig_rax = nr, ^uint64(0)
+	r.Rax = nr
+	r.Orig_rax = ^uint64(0)
 	for i, to := range []*uint64{&r.Rdi, &r.Rsi, &r.Rdx, &r.R10, &r.R8, &r.R9} {
 		if i < len(args) {
 			*to = args[i]
 		}
 	}
+
 	if err := syscall.PtraceSetRegs(in.id, &r); err != nil {
 		return 0, err
 	}
 	if err := in.step(); err != nil {
 		return 0, fmt.Errorf("call %d: %w", nr, err)
 	}
+
 	if err := syscall.PtraceGetRegs(in.id, &r); err != nil {
 		return 0, err
 	}
@@ -52,7 +62,7 @@ func (in *injection) call(nr uint64, args ...uint64) (uint64, error) {
 
 // step single-steps the injected syscall instruction until the call has completed. It skips the extra stop that a child
 // process makes if its inherited seccomp filter intercepts the call. Signals that arrive meanwhile are saved, and the
-// method done sends them again.
+// method restore sends them again.
 func (in *injection) step() error {
 	for {
 		if err := syscall.PtraceSingleStep(in.id); err != nil {

@@ -20,11 +20,18 @@ const stacksBuffer, stacksSize = codePage + pageSize, 32 << 20
 
 // inspector holds the functions and call sites in a Go program's runtime that are needed to list its goroutines.
 type inspector struct {
-	stack, collect function
-	pending        uint64      // the address of work.goroutineLeak.pending; 0 if there is no leak detection
-	trigger        instruction // sysmon's call that checks whether a periodic GC is due
-	sleep          instruction // sysmon's call that sleeps while the program is idle
-	start          instruction // forcegchelper's call that starts a periodic GC
+	// stack is runtime.Stack.
+	stack function
+	// collect is runtime.GC.
+	collect function
+	// pending is the address of the runtime's flag work.goroutineLeak.pending, or 0 if there is no leak detection.
+	pending uint64
+	// trigger is sysmon's call that checks whether a periodic garbage collection is due.
+	trigger instruction
+	// sleep is sysmon's call that sleeps while the program is idle.
+	sleep instruction
+	// start is forcegchelper's call that starts a periodic garbage collection.
+	start instruction
 }
 
 // newInspector finds the functions and call sites of an inspector in p. It returns nil if any is missing.
@@ -33,6 +40,7 @@ func newInspector(p *process) *inspector {
 	if table == nil {
 		return nil
 	}
+
 	in, found := new(inspector), make([]bool, 4)
 	in.stack, found[0] = table.named("runtime.Stack")
 	in.trigger, found[1] = table.callSite("runtime.sysmon", "runtime.gcTrigger.test")
@@ -41,8 +49,10 @@ func newInspector(p *process) *inspector {
 	if slices.Contains(found, false) {
 		return nil
 	}
+
 	if collect, ok := table.named("runtime.GC"); ok {
-		in.collect, in.pending = collect, table.leakFlag()
+		in.collect = collect
+		in.pending = table.leakFlag()
 	}
 	return in
 }
@@ -99,12 +109,16 @@ func (h *hangDetector) inspect(leaks bool, then func(goroutines)) {
 	if leaks {
 		list = in.listLeaks
 	}
-	h.inspecting, h.orders.paused = true, true
+
+	// Sysmon is told that a collection is due. The goroutine that it wakes then lists the others instead of collecting.
+	h.inspecting = true
+	h.orders.paused = true
 	p.hookOnce(in.trigger.at, func(t *thread) { t.skipCall(in.trigger, 1) })
 	p.hookOnce(in.start.at, func(t *thread) {
 		list(t, in.start, func(t *thread, all goroutines) {
 			t.skipCall(in.start, 0)
-			h.inspecting, h.orders.paused = false, false
+			h.inspecting = false
+			h.orders.paused = false
 			then(all)
 		})
 	})
@@ -118,6 +132,8 @@ func (h *hangDetector) wakeSysmon() {
 	if !h.inspecting || p.hooks[in.trigger.at] == nil || !p.sysmon.parked {
 		return
 	}
+
+	// Without a futex, sysmon is in its short sleep between two iterations, and needs no time to pass.
 	if p.sysmon.thread.futex == 0 {
 		h.sysmon.run(p, 1, 0, true)
 		return
@@ -130,7 +146,8 @@ func (h *hangDetector) wakeSysmon() {
 type goroutine struct {
 	id    string
 	state string // such as "chan send (leaked), 2 minutes"
-	text  string
+	// text is the whole entry, with its header and stack trace.
+	text string
 }
 
 type goroutines []goroutine

@@ -22,8 +22,11 @@ type signals struct {
 	clock *clock
 	queue *runQueue
 
-	setxidPending []*thread         // have yet to receive sigSetxid
-	delivered     [65]atomic.Uint32 // signals delivered to the root process, by number
+	// setxidPending lists the threads that were sent sigSetxid, and have yet to receive it.
+	setxidPending []*thread
+	// delivered counts the signals delivered to the root process, by number. Run.Signal reads it from another
+	// goroutine.
+	delivered [65]atomic.Uint32
 }
 
 // signalCalls lists the system calls that send a signal. tgkill is left out, because Go's runtime uses it for
@@ -41,9 +44,14 @@ func (s signalSet) has(signal syscall.Signal) bool { return s&(1<<(signal-1)) !=
 const ignoredByDefault signalSet = 1<<(syscall.SIGCHLD-1) | 1<<(syscall.SIGCONT-1) |
 	1<<(syscall.SIGURG-1) | 1<<(syscall.SIGWINCH-1)
 
-// signalState holds a thread's signal sets from /proc: pending for the thread (own), pending for its process (shared),
-// blocked, ignored, and with a handler (caught).
-type signalState struct{ own, shared, blocked, ignored, caught signalSet }
+// signalState holds a thread's signal sets from /proc.
+type signalState struct {
+	own     signalSet // pending for the thread
+	shared  signalSet // pending for its process
+	blocked signalSet
+	ignored signalSet
+	caught  signalSet // signals that have a handler
+}
 
 func readSignals(process, thread int) (s signalState) {
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/status", process, thread)) // empty for a reaped process
@@ -64,7 +72,8 @@ func (sg *signals) setPaused(p *process, paused bool) {
 	p.paused = paused
 	switch {
 	case !paused:
-		sg.queue.ready, p.parked = append(sg.queue.ready, p.parked...), nil
+		sg.queue.ready = append(sg.queue.ready, p.parked...)
+		p.parked = nil
 	case sg.queue.current != nil && sg.queue.current.proc == p:
 		sg.queue.yield()
 	}
@@ -74,12 +83,13 @@ func (sg *signals) setPaused(p *process, paused bool) {
 // runnable, or is blocked in a real system call, which the kernel interrupts itself.
 func (sg *signals) deliver(p *process) {
 	takes := func(t *thread) bool { return t.proc == p && readSignals(p.id, t.id).interrupts() }
-	if sg.queue.current != nil && takes(sg.queue.current) || slices.ContainsFunc(sg.queue.ready, takes) {
+	if (sg.queue.current != nil && takes(sg.queue.current)) || slices.ContainsFunc(sg.queue.ready, takes) {
 		return
 	}
 	if slices.ContainsFunc(sg.queue.blockedInCall, takes) {
 		return
 	}
+
 	for _, t := range p.threads {
 		if t != p.sysmon.thread && takes(t) && sg.interruptWait(t) {
 			return
@@ -87,11 +97,11 @@ func (sg *signals) deliver(p *process) {
 	}
 }
 
-// interruptWait interrupts a thread's emulated wait with EINTR, so that it can take a pending signal. It reports whether the
-// thread was in such a wait.
+// interruptWait interrupts a thread's emulated wait with EINTR, so that it can take a pending signal. It reports
+// whether the thread was in such a wait.
 func (sg *signals) interruptWait(t *thread) bool {
 	m := &t.proc.sysmon
-	waits := !t.held && !t.awaitsTest && slices.Contains(sg.queue.waiting, t) || m.thread == t && m.parked
+	waits := (!t.held && !t.awaitsTest && slices.Contains(sg.queue.waiting, t)) || (m.thread == t && m.parked)
 	if waits {
 		reportRemainder(t, sg.clock.now())
 		t.fail(syscall.EINTR)
@@ -103,7 +113,7 @@ func (sg *signals) interruptWait(t *thread) bool {
 // reportRemainder writes the remaining time to the program's memory when a wait ends early, for the system calls that
 // return it: nanosleep, clock_nanosleep and select.
 func reportRemainder(t *thread, now uint64) {
-	left := min(t.deadline-1, never) - min(t.deadline-1, now) // until is 0 for an endless wait
+	left := min(t.deadline-1, never) - min(t.deadline-1, now) // an endless wait's deadline of 0 wraps around
 	var at uint64
 	switch {
 	case t.call() == syscall.SYS_NANOSLEEP:

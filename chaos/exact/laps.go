@@ -22,35 +22,52 @@ import (
 // Real time decides only when to give up counting, and that raises a warning.
 
 const (
-	instructionCost, atomicCost = 115, 2300 // assumed time of an ordinary and of an atomic instruction, in ps
+	// instructionCost is the assumed time of an ordinary instruction, in picoseconds.
+	instructionCost = 115
+	// atomicCost is the assumed time of an atomic instruction, in picoseconds.
+	atomicCost = 2300
 	// counterCost is an upper bound on the picoseconds that counting adds to a lap. A loop with cheaper laps is not
 	// counted, as that would slow it too much.
 	counterCost = 2000
 
-	firstBatch  = 65521 // laps from a system call to the first trap; a prime, so that the probe meets a typical lap
-	maxTurns    = 64    // most preemptions of counted loops in one test
+	// firstBatch is the number of laps from a system call to the first trap. It is a prime, so that probeLaps meets a
+	// typical lap.
+	firstBatch = 65521
+	// maxTurns limits the preemptions of counted loops in one test.
+	maxTurns = 64
+	// turnAdvance is the virtual time by which a turn advances the clock, once turns do so.
 	turnAdvance = timeSlice / 2
-	// countingHorizon limits counting when a timer expires within nearTimer: counting starts only if that timer also expires
-	// within countsFor of virtual time. countsFor is less than the time by which mostTurns turns advance the clock.
+	// countingHorizon limits counting when a timer expires within nearTimer: counting starts only if that timer also
+	// expires within countingHorizon of virtual time. It is less than the time by which maxTurns turns advance the
+	// clock.
 	countingHorizon = 250 * time.Millisecond
 
-	// Counting is given up if it takes longer than slowest * work, or if the turns of a test take turnsLimit of CPU
-	// time. Both are meant to catch heavy laps, so they grow on a slow host (hostspeed.go).
+	// maxLapSlowdown is the ratio of CPU time to work at which counting is given up. It is meant to catch heavy laps,
+	// so it grows on a slow host (hostspeed.go).
 	maxLapSlowdown = 4
-	turnsLimit     = 2 * time.Second
+	// turnsLimit is the CPU time of a test's turns at which counting is given up. It grows in the same way.
+	turnsLimit = 2 * time.Second
 )
 
 // laps is the scheduler's state for counting the iterations (laps) of flag loops. A streak is the laps that have run
 // since the last system call. A turn is a run of laps that ends in a preemption.
 type laps struct {
-	calls    int64         // the value of scheduler.calls during the current streak
-	done     uint64        // laps of the streak up to the counter's last trap
-	batch    uint32        // laps from that trap to the next one
-	cost     uint64        // estimated picoseconds per lap; 0 if the counter was removed
-	seen     uint32        // the lap counter's value at the watchdog's last check
-	turns    int           // turns in the current test
-	spent    time.Duration // CPU time of the turns that advanced the clock
-	advances bool          // further turns advance the virtual clock
+	// calls is the value of progress.calls during the current streak.
+	calls int64
+	// done is the number of laps of the streak, or of its current turn, up to the counter's last trap.
+	done uint64
+	// batch is the number of laps from that trap to the next one.
+	batch uint32
+	// cost is the estimated time of a lap, in picoseconds. It is 0 if the counter was removed.
+	cost uint64
+	// seen is the lap counter's value at the watchdog's last check.
+	seen uint32
+	// turns counts the turns in the current test.
+	turns int
+	// spent is the CPU time of the test's turns that advanced the clock.
+	spent time.Duration
+	// advances is set once further turns advance the virtual clock.
+	advances bool
 }
 
 func picoseconds(n uint64) time.Duration { return time.Duration(n / 1000) }
@@ -61,27 +78,41 @@ func (s *spinDetector) hitCounter(t *thread) bool {
 	if len(cs.all) == 0 || syscall.PtraceGetRegs(t.id, &t.regs) != nil || !cs.contains(t.regs.Rip-1) {
 		return false
 	}
+
+	// The thread goes back to the loop's jump to the counter, where Go can trace its stack.
 	c := cs.all[(t.regs.Rip-1-cs.area)/counterSize]
-	t.regs.Rip, t.regsDirty, s.progress.invisibleStop = c.at, true, true
+	t.regs.Rip = c.at
+	t.regsDirty = true
+	s.progress.invisibleStop = true
+
+	// A system call since the last trap has begun a new streak.
 	if l.calls != s.progress.calls {
-		l.calls, l.done, l.batch = s.progress.calls, 0, firstBatch
+		l.calls = s.progress.calls
+		l.done = 0
+		l.batch = firstBatch
 	}
-	l.done, l.batch, l.cost = l.done+uint64(l.batch), firstBatch, 0
+	l.done += uint64(l.batch)
+	l.batch = firstBatch
+	l.cost = 0
 	s.clock.setLaps(l.batch)
-	near, due := s.workLimit()
-	if c.traps++; due == 0 {
+
+	near, limit := s.workLimit()
+	c.traps++
+	if limit == 0 {
 		c.remove(t)
 		return true
 	}
-	if c.traps&(c.traps-1) == 0 && !s.probeLaps(t, c) { // probes are costly, so they back off
+	if c.traps&(c.traps-1) == 0 && !s.probeLaps(t, c) { // probes are costly, so only traps 1, 2, 4, 8, ... make one
 		return true
 	}
+
 	work := picoseconds(l.done * c.cost)
 	switch {
 	case c.cost < counterCost:
 		c.remove(t)
-	case work < due: // batches grow, so that the watchdog has its turn between traps
-		l.batch, l.cost = uint32(min(uint64(due-work)*1000/c.cost+1, 8*l.done, math.MaxUint32)), c.cost
+	case work < limit: // batches grow, so that the watchdog has its turn between traps
+		l.batch = uint32(min(uint64(limit-work)*1000/c.cost+1, 8*l.done, math.MaxUint32))
+		l.cost = c.cost
 		s.clock.setLaps(l.batch)
 	case t.regs.Rip == c.at:
 		s.endTurn(t, near)
@@ -94,7 +125,7 @@ func (s *spinDetector) hitCounter(t *thread) bool {
 
 // workLimit returns the amount of work (estimated CPU time) after which a flag loop that makes no system call is
 // preempted, or 0 if the loop is left to the watchdog. near reports whether a timer expires within nearTimer.
-func (s *spinDetector) workLimit() (near bool, due time.Duration) {
+func (s *spinDetector) workLimit() (near bool, limit time.Duration) {
 	l, now, next := &s.laps, s.clock.now(), uint64(never)
 	for _, p := range s.procs.all {
 		next = min(next, p.nextTimer())
@@ -103,10 +134,11 @@ func (s *spinDetector) workLimit() (near bool, due time.Duration) {
 		next = min(next, first.deadline)
 	}
 	near = next < now+uint64(nearTimer)
+
 	switch {
 	case s.inexact || l.turns >= maxTurns:
 		return near, 0
-	case l.advances || !near && l.turns > 0:
+	case l.advances || (!near && l.turns > 0):
 		return near, timeSlice
 	case near && next > now+uint64(countingHorizon):
 		return near, 0
@@ -122,17 +154,19 @@ func (s *spinDetector) probeLaps(t *thread, c *counter) bool {
 	code, _, repeats, ok := s.stepper.recordLoop(t)
 	if repeats {
 		var changes bool
-		if changes, ok = s.stepper.lapChangesMemory(t, len(code)); !changes {
+		changes, ok = s.stepper.lapChangesMemory(t, len(code))
+		if !changes {
 			c.cost = 0
 			return ok
 		}
 		code = append(code, c.at)
 	}
+
 	// A thread that is left inside the counting code would overwrite the lap count that is set next.
 	if !ok || !s.stepper.stepN(t, 0) {
 		return false
 	}
-	if cost := t.proc.lapCost(code); c.cost == 0 || cost != 0 && cost < c.cost {
+	if cost := t.proc.lapCost(code); c.cost == 0 || (cost != 0 && cost < c.cost) {
 		c.cost = cost
 	}
 	return true
@@ -147,16 +181,21 @@ func (p *process) lapCost(code []uint64) uint64 {
 	var plain, atomic uint64
 	for i, at := range code {
 		if i > 0 && at == code[0] {
-			laps, plain, atomic = append(laps, max(plain, atomic)), 0, 0
+			laps = append(laps, max(plain, atomic))
+			plain = 0
+			atomic = 0
 		}
+
 		switch {
-		case p.breakpoints.counters.contains(at):
+		case p.breakpoints.counters.contains(at): // the counting code is no part of the work
 		case p.instructionAt(at).atomic():
 			atomic += atomicCost
 		default:
 			plain += instructionCost
 		}
 	}
+
+	// Without a whole lap, a recording of full length is a lower bound.
 	switch {
 	case len(laps) > 0:
 		return slices.Min(laps)
@@ -166,32 +205,37 @@ func (p *process) lapCost(code []uint64) uint64 {
 	return 0
 }
 
-// endTurn preempts a goroutine whose flag loop has run for the amount of work that workDue allows, which is one turn.
+// endTurn preempts a goroutine whose flag loop has run for the amount of work that workLimit allows, which is one turn.
 // near says whether a timer expires soon. Once near has been true, each later turn advances the virtual clock by
-// turnTakes. Earlier turns do not: with no timer near, the loop is expected to end by itself, or when a runnable
+// turnAdvance. Earlier turns do not: with no timer near, the loop is expected to end by itself, or when a runnable
 // goroutine sets the flag.
 func (s *spinDetector) endTurn(t *thread, near bool) {
 	l := &s.laps
 	if l.advances {
-		s.clock.advance(uint64(turnAdvance - time.Millisecond)) // turnOver adds the rest
+		s.clock.advance(uint64(turnAdvance - time.Millisecond)) // preempt adds the rest
 		if s.thread == t && s.firstStopCPU != 0 {
 			l.spent += t.cpuTime() - s.firstStopCPU
 		}
 	}
-	l.done, l.turns, l.advances = 0, l.turns+1, l.advances || near
-	if l.advances && l.turns >= maxTurns || exceeds(l.spent, turnsLimit) {
+
+	l.done = 0
+	l.turns++
+	l.advances = l.advances || near
+	if (l.advances && l.turns >= maxTurns) || exceeds(l.spent, turnsLimit) {
 		s.warnings.add(warnComputed)
 		s.inexact = true
 	}
+
 	s.reset()
-	s.preemptions, s.progress.invisibleStop = 0, false
+	s.preemptions = 0
+	s.progress.invisibleStop = false
 	s.preempt(t)
 }
 
 // discountLaps returns computed, a thread's CPU time, minus the estimated overhead of counting loop iterations (laps).
-// awaited reports whether the laps are running fast enough for the watchdog to wait for the counter's trap instead of
+// awaitTrap reports whether the laps are running fast enough for the watchdog to wait for the counter's trap instead of
 // preempting the thread itself.
-func (s *spinDetector) discountLaps(computed time.Duration) (own time.Duration, awaited bool) {
+func (s *spinDetector) discountLaps(computed time.Duration) (own time.Duration, awaitTrap bool) {
 	l := &s.laps
 	if l.calls != s.progress.calls || l.cost == 0 || s.inexact {
 		return computed, false

@@ -36,12 +36,19 @@ type leakCheck struct {
 	tests    *testSeeder
 	hang     *hangDetector
 
-	wanted, done bool
+	// wanted is Options.Leaks.
+	wanted bool
+	// done is set once the check has run.
+	done bool
 
-	site  instruction
+	// site is the call of runFuzzing in testing.(*M).Run.
+	site instruction
+	// sleep is the program's time.Sleep.
 	sleep function
-	calls int64              // scheduler.calls after the last test
-	regs  syscall.PtraceRegs // the main goroutine's registers at site
+	// calls is the value of progress.calls after the last test.
+	calls int64
+	// regs holds the main goroutine's registers at site.
+	regs syscall.PtraceRegs
 }
 
 // prepareLeakCheck sets a breakpoint that starts the leak check after the last test. It returns errNoLeakCheck if the
@@ -51,14 +58,19 @@ func (l *leakCheck) prepareLeakCheck(p *process) error {
 	if in == nil || in.pending == 0 {
 		return errNoLeakCheck
 	}
-	var calls, sleeps bool
-	l.site, calls = p.functions().callSite("testing.(*M).Run", "testing.runFuzzing")
-	l.sleep, sleeps = p.functions().named("time.Sleep")
-	if !calls || !sleeps {
+
+	var hasSite, hasSleep bool
+	l.site, hasSite = p.functions().callSite("testing.(*M).Run", "testing.runFuzzing")
+	l.sleep, hasSleep = p.functions().named("time.Sleep")
+	if !hasSite || !hasSleep {
 		return errNoLeakCheck
 	}
+
 	p.hookOnce(l.site.at, func(t *thread) {
-		l.hang.checkingLeaks, l.regs, l.calls, l.tests.current = true, t.regs, l.progress.calls, ""
+		l.hang.checkingLeaks = true
+		l.regs = t.regs
+		l.calls = l.progress.calls
+		l.tests.current = ""
 		l.windDown(t, windDown)
 	})
 	return nil
@@ -89,11 +101,14 @@ func (l *leakCheck) judgeLeaks(t *thread, all goroutines) {
 		l.endLeakCheck(t, leaked)
 		return
 	}
+
+	// If any lock is handed over during the sleep, the waiters may just be slow, and are not reported.
 	for _, name := range semreleaseFuncs {
 		if f, found := t.proc.functions().named(name); found {
 			t.proc.hookOnce(f.entry, func(*thread) { waiters = nil })
 		}
 	}
+
 	t.callInstead(l.site, l.sleep, [4]uint64{uint64(lockWait)}, func(t *thread) {
 		l.hang.inspector.listLeaks(t, l.site, func(t *thread, all goroutines) {
 			l.endLeakCheck(t, all.where(func(g goroutine) bool {
@@ -107,12 +122,20 @@ func (l *leakCheck) judgeLeaks(t *thread, all goroutines) {
 // endLeakCheck resumes testing.(*M).Run, which the leak check stopped at its call of runFuzzing. If leaked is empty,
 // the call proceeds. Otherwise endLeakCheck records a Leak and makes the call return false, so the tests fail.
 func (l *leakCheck) endLeakCheck(t *thread, leaked goroutines) {
-	l.hang.checkingLeaks, l.done = false, true
+	l.hang.checkingLeaks = false
+	l.done = true
 	if len(leaked) > 0 {
 		l.hang.recordFinding(Leak, leaked)
 		t.skipCall(l.site, 0)
 		return
 	}
-	r, was := &t.regs, &l.regs // none of the arguments points into the stack, which may have moved
-	r.Rax, r.Rbx, r.Rcx, r.Rdi, r.Rsi = was.Rax, was.Rbx, was.Rcx, was.Rdi, was.Rsi
+
+	// The injected calls have overwritten the arguments of runFuzzing. The saved values are still valid: none points
+	// into the stack, which may have moved.
+	r, was := &t.regs, &l.regs
+	r.Rax = was.Rax
+	r.Rbx = was.Rbx
+	r.Rcx = was.Rcx
+	r.Rdi = was.Rdi
+	r.Rsi = was.Rsi
 }

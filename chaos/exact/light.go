@@ -25,20 +25,21 @@ type lightRunner struct {
 	lifecycle *lifecycle
 	emulator  *emulator
 
+	// listener is valid only if mode.untraced is set.
 	listener notifyFD
 	// early is a notification of the running thread's next call that arrived while the scheduler was waiting for a new
 	// thread's first call, or nil.
 	early *notification
 }
 
-// threadStartCalls lists the system calls that a new thread makes before it has any visible effect. A light run intercepts them
-// to discover the thread.
+// threadStartCalls lists the system calls that a new thread makes before it has any visible effect. A light run
+// intercepts them to discover the thread.
 var threadStartCalls = []uint32{sysRseq, syscall.SYS_SET_ROBUST_LIST, syscall.SYS_GETTID}
 
 // cloneCalls are the calls that create threads and processes.
 var cloneCalls = []uint32{syscall.SYS_CLONE, sysClone3, syscall.SYS_FORK, syscall.SYS_VFORK}
 
-// lightLoop is the scheduler's main loop for a light run. Like the method pass, it runs the threads until the program
+// lightLoop is the scheduler's main loop for a light run. Like the method loop, it runs the threads until the program
 // exits.
 func (sc *scheduler) lightLoop() {
 	defer func() { _ = syscall.Close(int(sc.light.listener)) }()
@@ -49,6 +50,7 @@ func (sc *scheduler) lightLoop() {
 			sc.scheduleNext()
 			continue
 		}
+
 		if !t.polling {
 			sc.progress.resumes++
 		}
@@ -57,11 +59,13 @@ func (sc *scheduler) lightLoop() {
 		if sc.procs.finished || sc.queue.current != t {
 			continue
 		}
+
 		sc.progress.calls++
 		sc.clock.advance(callCost)
 		sc.clock.resetAtCall()
 		sc.journal.call(t)
 		sc.light.handle(t)
+
 		sc.queue.wakeOverdue()
 		if t == sc.queue.current && sc.clock.now() >= t.scheduledAt+uint64(timeSlice) && t.preemptible() {
 			sc.sysmon.preempt(t)
@@ -71,23 +75,29 @@ func (sc *scheduler) lightLoop() {
 
 // runUntilCall resumes the running thread t by answering its pending system call, and waits for its next one.
 func (l *lightRunner) runUntilCall(t *thread) {
-	made := !t.regsDirty // the kernel executes the call
-	bears := t.notificationID != 0 && made && slices.Contains(cloneCalls, uint32(t.call()))
-	var flags, cleared uint64
-	if bears {
-		flags, cleared = cloneFlags(t)
+	execute := !t.regsDirty // the call was not emulated, so the kernel executes it
+	clones := t.notificationID != 0 && execute && slices.Contains(cloneCalls, uint32(t.call()))
+	// The flags are read before the call runs: clone3 has them in memory, which the thread may reuse afterwards.
+	var flags, clearTID uint64
+	if clones {
+		flags, clearTID = cloneFlags(t)
 	}
+
 	if t.notificationID != 0 {
-		l.listener.answer(t.notificationID, int64(t.regs.Rax), made)
+		l.listener.answer(t.notificationID, int64(t.regs.Rax), execute)
 	}
-	t.regsDirty, t.notificationID = false, 0
+	t.regsDirty = false
+	t.notificationID = 0
+
 	if t.exiting {
 		l.awaitExit(t)
 		return
 	}
-	if bears {
-		l.awaitNewThread(t, flags, cleared)
+	if clones {
+		l.awaitNewThread(t, flags, clearTID)
 	}
+
+	// All other known threads are waiting in their calls, so a notification is from t or from a child process.
 	for !l.procs.finished {
 		n := l.early
 		l.early = nil
@@ -104,18 +114,19 @@ func (l *lightRunner) runUntilCall(t *thread) {
 	}
 }
 
-// receive returns the next system call of any thread, or nil on timeout or if the program has exited.
-func (l *lightRunner) receive(within time.Duration) *notification {
-	n, ok, over := l.listener.next(within)
-	l.procs.finished = l.procs.finished || over
+// receive returns the next system call of any thread, or nil on timeout or if the program has exited. A negative
+// timeout waits forever.
+func (l *lightRunner) receive(timeout time.Duration) *notification {
+	n, ok, exited := l.listener.next(timeout)
+	l.procs.finished = l.procs.finished || exited
 	if !ok {
 		return nil
 	}
 	return &n
 }
 
-// handleUnknownThread handles a system call from a thread that the scheduler does not know, which must belong to a child process.
-// It lets the call proceed and warns that the run may not repeat.
+// handleUnknownThread handles a system call from a thread that the scheduler does not know, which must belong to a
+// child process. It lets the call proceed and warns that the run may not repeat.
 func (l *lightRunner) handleUnknownThread(n *notification) {
 	l.warnings.add("it started another program")
 	l.listener.answer(n.id, 0, true)
@@ -124,13 +135,14 @@ func (l *lightRunner) handleUnknownThread(n *notification) {
 // loadNotification fills in the thread's registers from a notification, as if it were traced.
 func (t *thread) loadNotification(n *notification) {
 	a := n.arguments
-	t.regs = syscall.PtraceRegs{Orig_rax: uint64(n.call), Rip: n.pc, Rdi: a[0], Rsi: a[1], Rdx: a[2], R10: a[3], R8: a[4], R9: a[5]}
+	t.regs = syscall.PtraceRegs{Orig_rax: uint64(n.call), Rip: n.pc,
+		Rdi: a[0], Rsi: a[1], Rdx: a[2], R10: a[3], R8: a[4], R9: a[5]}
 	t.notificationID = n.id
 }
 
-// awaitNewThread waits for the first system call of the thread that t has just created, and registers the new thread. That call
-// may arrive after t's own next call, and may be delayed on a busy machine.
-func (l *lightRunner) awaitNewThread(t *thread, flags, cleared uint64) {
+// awaitNewThread waits for the first system call of the thread that t has just created, and registers the new thread.
+// That call may arrive after t's own next call, and may be delayed on a busy machine.
+func (l *lightRunner) awaitNewThread(t *thread, flags, clearTID uint64) {
 	n := l.receive(-1)
 	if n != nil && int(n.thread) == t.id {
 		l.early = n
@@ -142,20 +154,22 @@ func (l *lightRunner) awaitNewThread(t *thread, flags, cleared uint64) {
 	if n == nil {
 		return
 	}
-	const sameProcess, clears = 0x10000, 0x200000 // CLONE_THREAD, CLONE_CHILD_CLEARTID
+
+	const sameProcess, clearsTID = 0x10000, 0x200000 // CLONE_THREAD, CLONE_CHILD_CLEARTID
 	if flags&sameProcess == 0 {
 		l.handleUnknownThread(n)
 		return
 	}
+
 	l.procs.threads++
-	born := &thread{id: int(n.thread), proc: t.proc, number: l.procs.threads}
-	if flags&clears != 0 {
-		born.clearTID = cleared
+	child := &thread{id: int(n.thread), proc: t.proc, number: l.procs.threads}
+	if flags&clearsTID != 0 {
+		child.clearTID = clearTID
 	}
-	born.loadNotification(n)
-	t.proc.add(born)
-	t.proc.sysmon.identify(born)
-	l.queue.push(born)
+	child.loadNotification(n)
+	t.proc.add(child)
+	t.proc.sysmon.identify(child)
+	l.queue.push(child)
 }
 
 // hasUnknownThread reports whether the process has a thread that the scheduler does not know yet.
@@ -177,7 +191,7 @@ func (l *lightRunner) awaitExit(t *thread) {
 	l.lifecycle.threadExited(t)
 }
 
-// handle handles a thread's system call in a light run, as decide does in a traced one. Without ptrace, a call
+// handle takes a thread's system call in a light run, as emulator.handle does in a traced one. Without ptrace, a call
 // can be emulated or executed, but its arguments and result cannot be modified.
 func (l *lightRunner) handle(t *thread) {
 	switch call := t.call(); call {
@@ -185,42 +199,49 @@ func (l *lightRunner) handle(t *thread) {
 		l.clock.advance(pollCost)
 		t.deadline = l.poller.pollDeadline(t)
 		l.poller.pollInTracer(t)
-	case syscall.SYS_FUTEX, syscall.SYS_SCHED_YIELD, syscall.SYS_NANOSLEEP, syscall.SYS_CLOCK_NANOSLEEP, syscall.SYS_EXIT, sysGetrandom,
-		syscall.SYS_SCHED_GETAFFINITY, syscall.SYS_CLOCK_GETTIME, syscall.SYS_GETTIMEOFDAY, syscall.SYS_TIME, syscall.SYS_SETPRIORITY,
-		syscall.SYS_READLINKAT:
+	case syscall.SYS_FUTEX, syscall.SYS_SCHED_YIELD, syscall.SYS_NANOSLEEP, syscall.SYS_CLOCK_NANOSLEEP,
+		syscall.SYS_EXIT, sysGetrandom, syscall.SYS_SCHED_GETAFFINITY, syscall.SYS_CLOCK_GETTIME,
+		syscall.SYS_GETTIMEOFDAY, syscall.SYS_TIME, syscall.SYS_SETPRIORITY, syscall.SYS_READLINKAT:
 		l.emulator.handle(t)
 		t.stopAtReturn, t.mayBlock = false, false
-	case syscall.SYS_BIND, syscall.SYS_CONNECT, syscall.SYS_ACCEPT, syscall.SYS_ACCEPT4, syscall.SYS_SENDTO, syscall.SYS_RECVFROM:
+	case syscall.SYS_BIND, syscall.SYS_CONNECT, syscall.SYS_ACCEPT, syscall.SYS_ACCEPT4,
+		syscall.SYS_SENDTO, syscall.SYS_RECVFROM:
 		l.warnings.add("it used the network")
 	}
 }
 
-// hideExecutablePath answers readlink of /proc/self/exe with a path that is the same on every machine. Libraries such as protobuf
-// read it at startup, and its length shifts all later allocations. The path is valid only in this process, so only
-// light and sealed runs get it.
+// hideExecutablePath answers readlink of /proc/self/exe with a path that is the same on every machine. Libraries such
+// as protobuf read it at startup, and its length shifts all later allocations. The path is valid only in this process,
+// so only light and sealed runs get it.
 func (t *thread) hideExecutablePath() {
 	const self = "/proc/self/exe"
-	if t.proc.cString(t.argument(1)) == self && t.argument(3) >= uint64(len(self)) && writeMemory(t.proc.id, t.argument(2), []byte(self)) {
+	if t.proc.cString(t.argument(1)) == self && t.argument(3) >= uint64(len(self)) &&
+		writeMemory(t.proc.id, t.argument(2), []byte(self)) {
 		t.answer(int64(len(self)))
 	}
 }
 
 // installListener asks the kernel to report system calls without ptrace. ok is false if that is not supported.
 func (m *image) installListener() (n notifyFD, ok bool, err error) {
-	const setFilter, newListener, onlyKilled = 1, 1 << 3, 1 << 5 // signals do not interrupt the wait
-	input, err := takeDescriptor(m.in.id, 0)                     // tried first, since a filter cannot be removed
+	const setFilter, newListener, waitKillable = 1, 1 << 3, 1 << 5 // signals do not interrupt the wait
+
+	// The tracer has to copy the listener's descriptor. It tries that on another descriptor first, since a filter
+	// cannot be removed.
+	input, err := takeDescriptor(m.in.id, 0)
 	if err != nil {
 		return 0, false, nil
 	}
 	_ = syscall.Close(input)
+
 	at, err := m.writeFilter(lightFilter())
 	if err != nil {
 		return 0, false, err
 	}
-	listener, err := m.in.call(sysSeccomp, setFilter, newListener|onlyKilled, at)
+	listener, err := m.in.call(sysSeccomp, setFilter, newListener|waitKillable, at)
 	if err != nil {
 		return 0, false, nil // an older kernel: fall back to tracing
 	}
+
 	fd, err := takeDescriptor(m.in.id, int(listener))
 	if err != nil {
 		return 0, false, err

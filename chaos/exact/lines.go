@@ -11,10 +11,12 @@ import (
 // line describes the address at which the machine code of a source line begins. Lines of inlined functions count
 // separately.
 type line struct {
+	// at is the address of the line's first instruction.
 	at uint64
 	// key identifies the line in a way that most edits of the source preserve, so that a seed keeps its breakpoints.
-	key  uint64
-	code byte // the first byte of its code
+	key uint64
+	// code is the original byte at that address.
+	code byte
 	// syncs is set if this line or the one before it has a synchronisation operation, or if it is the first line of a
 	// function literal.
 	syncs bool
@@ -46,35 +48,43 @@ const (
 // distance from the last of them. Adding a print statement therefore changes no key, and a failing seed still fails.
 func (f function) lines() []line {
 	const head = 16 // size of a function's head, in bytes; see line.head
-	var printing []int
-	code, all := f.code(), slices.Collect(f.pcValues(linesWord))
+	code, ranges := f.code(), slices.Collect(f.pcValues(linesWord))
 	if code == nil {
 		return nil
 	}
-	effects := make([]effect, len(all))
-	for i, s := range all {
-		if effects[i] = f.table.effectOf(code[s.from-f.entry:s.to-f.entry], s.from); effects[i] == prints {
+
+	// A line can have several ranges of code. If one of them only prints, the others probably prepare its arguments.
+	var printing []int
+	effects := make([]effect, len(ranges))
+	for i, s := range ranges {
+		effects[i] = f.table.effectOf(code[s.from-f.entry:s.to-f.entry], s.from)
+		if effects[i] == prints {
 			printing = append(printing, s.value)
 		}
 	}
+
+	// The start of a function literal counts as following a synchronisation; see line.syncs.
 	var lines []line
 	name := f.name()
-	key, distance, before := hashOf(name), uint64(0), strings.Contains(name, ".func")
-	for i, s := range all {
+	key, distance, afterSync := hashOf(name), uint64(0), strings.Contains(name, ".func")
+	for i, s := range ranges {
 		syncs := effects[i]&synchronises != 0
-		if effects[i] == growsStack || !syncs && i > 0 && slices.Contains(printing, s.value) {
+		if effects[i] == growsStack || (!syncs && i > 0 && slices.Contains(printing, s.value)) {
 			continue
 		}
+
 		if i == 0 {
 			s.from = afterStackCheck(code[:s.to-f.entry], f.entry)
 		}
-		if distance++; syncs {
+		distance++
+		if syncs {
 			key, distance = mix(key+gamma), 0
 		}
 		if first := code[s.from-f.entry]; first != int3 {
-			lines = append(lines, line{s.from, key + distance, first, syncs || before, i == 0 || s.from < f.entry+head})
+			lines = append(lines, line{at: s.from, key: key + distance, code: first, syncs: syncs || afterSync,
+				head: i == 0 || s.from < f.entry+head})
 		}
-		before = syncs
+		afterSync = syncs
 	}
 	return lines
 }
@@ -106,11 +116,13 @@ func (fs *functions) effectOf(code []byte, at uint64) (e effect) {
 	return e
 }
 
+// effectOfCall returns the effect of calling the function at entry, judging by its name.
 func (fs *functions) effectOfCall(entry uint64) effect {
 	e, known := fs.effects[entry]
 	if known {
 		return e
 	}
+
 	name := fs.nameAt(entry)
 	begins := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
 	switch {
@@ -125,8 +137,8 @@ func (fs *functions) effectOfCall(entry uint64) effect {
 	return e
 }
 
-// isUserCode reports whether a function is Go code outside the standard library. Package initialisers are left out, since they
-// run alone.
+// isUserCode reports whether a function is Go code outside the standard library. Package initialisers are left out,
+// since they run alone.
 func (f function) isUserCode() bool {
 	file := f.file()
 	return path.Ext(file) == ".go" && !isStandard(file, f.table.goroot) && !strings.HasSuffix(f.name(), ".init")
@@ -136,16 +148,21 @@ func (f function) isUserCode() bool {
 type addressRange struct{ from, to uint64 }
 
 // ownCode returns the address ranges of the packages outside the standard library. The linker keeps the functions of a
-// compilation unit together, and a whole unit is included if function.own is true for any of its functions.
+// compilation unit together, and a whole unit is included if function.isUserCode is true for any of its functions.
 func (fs *functions) ownCode() (ranges []addressRange) {
 	unit, from, own := ^uint32(0), uint64(0), false
 	for f := range fs.all {
 		if u := f.record.word(unitWord); u != unit {
-			unit, from, own = u, f.entry, false
+			unit = u
+			from = f.entry
+			own = false
 		}
-		if own = own || f.isUserCode(); !own {
+		own = own || f.isUserCode()
+		if !own {
 			continue
 		}
+
+		// Adjacent ranges are merged.
 		if last := len(ranges) - 1; last >= 0 && ranges[last].to >= from {
 			ranges[last].to = f.end
 		} else {
@@ -166,5 +183,5 @@ var stdlibDirs = strings.Fields(`archive bufio bytes cmp compress container cont
 func isStandard(file, root string) bool {
 	below, found := strings.CutPrefix(file, root)
 	top, _, _ := strings.Cut(below, "/")
-	return found && (root != "" || slices.Contains(stdlibDirs, top)) || strings.HasPrefix(path.Base(file), "_")
+	return (found && (root != "" || slices.Contains(stdlibDirs, top))) || strings.HasPrefix(path.Base(file), "_")
 }

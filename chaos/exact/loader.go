@@ -23,7 +23,8 @@ type loader struct {
 	leaks       *leakCheck
 	light       *lightRunner
 
-	starts uint64 // number of programs started
+	// starts counts the programs that have been started. Each gets different initial random bytes.
+	starts uint64
 }
 
 // handleExec handles a process that has just called exec.
@@ -37,18 +38,30 @@ func (ld *loader) handleExec(t *thread) {
 
 // prepare removes the sources of nondeterminism from a program before it starts.
 func (ld *loader) prepare(p *process) error {
+	// After an exec, nothing that is known of the process's previous program holds.
 	ld.starts++
 	p.dropFunctions()
-	p.isGo, p.sysmon, p.hooks = isGo(p.id), sysmonState{}, nil
-	p.mapped, p.switches, p.switchesSearched, p.trapsSwitch, p.basePages = 0, nil, false, false, 0
+	p.isGo = isGo(p.id)
+	p.sysmon = sysmonState{}
+	p.hooks = nil
+	p.mapped = 0
+	p.switches = nil
+	p.switchesSearched = false
+	p.trapsSwitch = false
+	p.basePages = 0
+
 	m, err := newImage(p.id)
 	if err != nil {
 		return err
 	}
 	p.entryPoint = m.entryPoint
 	if !readMemory(p.id, m.random, make([]byte, 1)) {
-		return errors.Join(errors.New("the system does not permit to read another process' memory (process_vm_readv)"), m.in.restore())
+		return errors.Join(
+			errors.New("the system does not permit to read another process' memory (process_vm_readv)"),
+			m.in.restore())
 	}
+
+	// The clock's page is attached early, because later steps pass arguments in its scratchArea.
 	err = m.seed(ld.mode.seed + ld.starts<<32)
 	if err == nil {
 		err = m.attach(ld.clock)
@@ -69,18 +82,23 @@ func (ld *loader) prepare(p *process) error {
 // prepareFirst sets up the network namespace and the seccomp filter in the first process. All later processes inherit
 // them.
 func (ld *loader) prepareFirst(m *image) (err error) {
-	if ld.network.private = ld.network.wanted && namespaces() != 0; ld.network.private {
+	ld.network.private = ld.network.wanted && namespaces() != 0
+	if ld.network.private {
 		err = m.enterNamespaces(namespaces(), ld.mode.sealed)
 	}
 	if err == nil && ld.mode.sealed {
 		err = ld.seal(m)
 	}
+
+	// The observer's filter must be installed before the scheduler's: see observerOnly.
 	if err == nil {
 		err = ld.observation.install(m)
 	}
+
 	if err == nil && ld.mode.wantsLight {
 		err = m.hideFaultCounts()
 	}
+	// Placing a mapping changes the arguments of a call, which needs ptrace.
 	if err == nil && ld.mode.wantsLight && !ld.mode.placesMappings {
 		ld.light.listener, ld.mode.untraced, err = m.installListener()
 	}
@@ -94,9 +112,11 @@ func (ld *loader) prepareFirst(m *image) (err error) {
 func (ld *loader) prepareRoot(m *image) error {
 	h, p := ld.hang, ld.procs.root
 	h.inspector = nil
-	if (h.detectsDeadlocks || ld.leaks.wanted || !h.limit.IsZero()) && m.reserveStacks() == nil {
+	listsGoroutines := h.detectsDeadlocks || ld.leaks.wanted || !h.limit.IsZero()
+	if listsGoroutines && m.reserveStacks() == nil {
 		h.inspector = newInspector(p)
 	}
+
 	if ld.tests.wanted {
 		ld.tests.prepareTests(p)
 	}

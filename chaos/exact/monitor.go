@@ -7,22 +7,27 @@ import (
 	"time"
 )
 
-// sysmonDriver preempts goroutines, and frees the Ps of blocked ones, by letting Go's sysmon thread run at chosen
-// points.
+// sysmonDriver controls sysmon, the thread of Go's runtime that takes the P from goroutines that run for long or block
+// in a system call. Sysmon would act by real time, so it is parked. The driver lets it run a few iterations of its loop
+// when a goroutine is to be preempted, or a blocked thread's P is needed.
 type sysmonDriver struct {
 	clock *clock
 	procs *processTable
 	queue *runQueue
 }
 
-// sysmonState controls sysmon, the thread of Go's runtime that takes the P from goroutines that run for long or block in a
-// system call. Sysmon would act by real time, so it is parked, and given turns only when needed.
+// sysmonState is the state of one process's sysmon thread.
 type sysmonState struct {
-	thread     *thread // sysmon's thread, the second of a Go program
-	parked     bool    // sysmon is parked
-	iterations int     // number of iterations of its loop that sysmon may still run
-	step       uint64  // virtual nanoseconds that pass before each iteration
-	hidden     bool    // those advances of the clock are undone before other threads run
+	// thread is sysmon's thread, the second of a Go program. It is nil until that thread exists.
+	thread *thread
+	// parked is set while sysmon sleeps, with no deadline, until the driver or the program wakes it.
+	parked bool
+	// iterations is the number of iterations of its loop that sysmon may still run.
+	iterations int
+	// step is the number of virtual nanoseconds that pass before each iteration.
+	step uint64
+	// hidden is set if those advances of the clock are undone before other threads run.
+	hidden bool
 	// rewindTo is the time to set the clock back to when another thread runs, or 0.
 	rewindTo uint64
 }
@@ -30,6 +35,7 @@ type sysmonState struct {
 // timeSlice is the time slice that Go's sysmon grants a goroutine.
 const timeSlice = 10 * time.Millisecond
 
+// identify is called for each new thread t of the process, and takes the first one of a Go program for sysmon.
 func (m *sysmonState) identify(t *thread) {
 	if m.thread == nil && t.proc.isGo {
 		m.thread = t
@@ -44,28 +50,31 @@ func (d *sysmonDriver) preempt(t *thread) {
 	d.run(t.proc, 2, timeSlice, true)
 }
 
-// preemptible reports whether the thread can be preempted now: it is not in the middle of a system call, is not exiting, and
-// is not Go's sysmon.
+// preemptible reports whether the thread can be preempted now: it is not in the middle of a system call, is not
+// exiting, and is not Go's sysmon.
 func (t *thread) preemptible() bool {
 	return !t.stopAtReturn && t.onRepeat == nil && !t.exiting && t != t.proc.sysmon.thread
 }
 
-// run lets the sysmon thread of p run the given number of iterations (turns) of its loop. The clock advances by step
-// before each, and is set back afterwards if hidden is set. If sysmon is parked, watch schedules it next and returns
-// true. If the program has already woken it, the iterations begin when it would next sleep.
-func (d *sysmonDriver) run(p *process, turns int, step time.Duration, hidden bool) bool {
+// run lets the sysmon thread of p run the given number of iterations of its loop. The clock advances by step before
+// each, and is set back afterwards if hidden is set. If sysmon is parked, run schedules it next. If the program has
+// already woken it, the iterations begin when it would next sleep.
+func (d *sysmonDriver) run(p *process, iterations int, step time.Duration, hidden bool) {
 	m := &p.sysmon
 	if m.thread == nil {
-		return false
+		return
 	}
-	m.iterations, m.step, m.hidden = turns, uint64(step), hidden
+
+	m.iterations = iterations
+	m.step = uint64(step)
+	m.hidden = hidden
 	if !m.parked {
-		return false
+		return
 	}
+
 	d.queue.waiting = without(d.queue.waiting, m.thread)
 	d.startIteration(m)
 	d.queue.pushFront(m.thread)
-	return true
 }
 
 // startIteration starts one iteration of sysmon's loop: it advances the clock by m.step and ends sysmon's sleep.
@@ -84,8 +93,8 @@ func (d *sysmonDriver) startIteration(m *sysmonState) {
 	m.parked = false
 }
 
-// handleSleep handles a sleep of the sysmon thread t. It starts the next iteration if any are left, and otherwise parks the
-// thread.
+// handleSleep handles a sleep of the sysmon thread t. It starts the next iteration if any are left, and otherwise parks
+// the thread.
 func (d *sysmonDriver) handleSleep(t *thread) {
 	m := &t.proc.sysmon
 	if m.iterations > 0 {
@@ -116,11 +125,11 @@ func (d *sysmonDriver) rewind(m *sysmonState) {
 	}
 }
 
-// endTimeSlice is called when the running thread's time slice is over. It preempts the thread's goroutine or, if the thread
-// is in Go's scheduler, the next goroutine that it enters.
+// endTimeSlice is called when the running thread's time slice is over. It preempts the thread's goroutine or, if the
+// thread is in Go's scheduler, the next goroutine that it enters.
 func (d *sysmonDriver) endTimeSlice(t *thread) {
 	switch {
-	case t.proc.trapsSwitch:
+	case t.proc.trapsSwitch: // the next switch point will do it
 	case t.proc.switchPoints() != nil && t.onG0():
 		t.proc.trapNextSwitch()
 	default: // with an unknown scheduler, sysmon may find no goroutine
@@ -132,9 +141,9 @@ func (d *sysmonDriver) endTimeSlice(t *thread) {
 // system call.
 func (d *sysmonDriver) handOffP(t *thread) { d.run(t.proc, 3, timeSlice, true) }
 
-// handOffIfGoroutine is like handOver, for a thread that waits in a system call that the scheduler emulates. It does nothing
-// unless a goroutine made the call: most of these calls come from Go's own scheduler, and then there is no P to hand
-// over.
+// handOffIfGoroutine is like handOffP, for a thread that waits in a system call that the scheduler emulates. It does
+// nothing unless a goroutine made the call: most of these calls come from Go's own scheduler, and then there is no P to
+// hand over.
 func (d *sysmonDriver) handOffIfGoroutine(t *thread) {
 	if g := t.goroutine(); g != 0 && !t.onG0() {
 		d.handOffP(t)

@@ -18,20 +18,26 @@ import (
 
 const lackOfNetwork = "a network of its own (network and user namespaces)"
 
-// network makes the program's sockets deterministic: it assigns their ports (ports.go), and detects peers outside the run
-// (neighbours.go) and TCP's use of real time (bursts.go, prompttcp.go).
+// network makes the program's sockets deterministic: it assigns their ports (ports.go), and detects peers outside the
+// run (localpeers.go) and TCP's use of real time (bursts.go, sealedtcp.go).
 type network struct {
 	mode     *mode
 	warnings *warnings
 	external *externalWaits
 
-	wanted     bool
-	private    bool
-	reachedOut bool // the program tried to reach something that only the host's network has
-	listens    bool // the program has bound a socket
-	ports      portNumbers
-	paths      map[string]bool // the names of the program's Unix sockets
-	tcp        *tcpWatch       // nil unless the run is sealed
+	// wanted is Options.PrivateNetwork.
+	wanted bool
+	// private is set if the program has a network namespace of its own.
+	private bool
+	// reachedOut is set if the program tried to reach something that only the host's network has.
+	reachedOut bool
+	// listens is set once the program has bound a socket.
+	listens bool
+	ports   portNumbers
+	// paths holds the last path elements of the Unix sockets that the program has bound.
+	paths map[string]bool
+	// tcp is nil unless the run is sealed.
+	tcp *tcpWatch
 }
 
 // namespaces returns the flags for unshare that give a program a working private network, or 0 if none do. It tries
@@ -48,6 +54,7 @@ var namespaces = sync.OnceValue(func() uint64 {
 	return 0
 })
 
+// tryNamespaces moves a throwaway process to the namespaces in flags, as loader.prepare would move the program.
 func tryNamespaces(flags uint64) error {
 	runtime.LockOSThread() // for ptrace
 	defer runtime.UnlockOSThread()
@@ -56,6 +63,8 @@ func tryNamespaces(flags uint64) error {
 		return err
 	}
 	defer c.close()
+
+	// The process is killed before its first instruction, so any executable will do.
 	cmd := exec.Command("/proc/self/exe")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Ptrace: true, Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
@@ -65,6 +74,7 @@ func tryNamespaces(flags uint64) error {
 	if _, _, err := waitForStop(oneThread, cmd.Process.Pid, 0); err != nil {
 		return err
 	}
+
 	m, err := newImage(cmd.Process.Pid)
 	if err != nil {
 		return err
@@ -75,22 +85,25 @@ func tryNamespaces(flags uint64) error {
 	return m.enterNamespaces(flags, false)
 }
 
-// enterNamespaces moves the program to the new namespaces in flags, and brings up the loopback interface. If prompt is true, it
-// also configures TCP to deliver data without delay, for a sealed run. Call it after image.attach.
-func (m *image) enterNamespaces(flags uint64, prompt bool) error {
+// enterNamespaces moves the program to the new namespaces in flags, and brings up the loopback interface. If sealed is
+// true, it also configures TCP to deliver data without delay, for a sealed run. Call it after image.attach.
+func (m *image) enterNamespaces(flags uint64, sealed bool) error {
 	owner, err := os.Stat(fmt.Sprintf("/proc/%d", m.in.id))
 	if err != nil {
 		return err
 	}
+
 	if _, err := m.in.call(syscall.SYS_UNSHARE, flags); err != nil {
 		return fmt.Errorf("make a network namespace (unshare): %w", err)
 	}
-	if err = m.raiseLoopback(); err == nil && prompt {
+	if err = m.raiseLoopback(); err == nil && sealed {
 		err = m.disableTCPDelays()
 	}
 	if err != nil || flags&syscall.CLONE_NEWUSER == 0 {
 		return err
 	}
+
+	// In the new user namespace the program keeps its IDs, and gives up the capabilities that came with the namespace.
 	ids := owner.Sys().(*syscall.Stat_t)
 	write := func(name, text string) error {
 		return os.WriteFile(fmt.Sprintf("/proc/%d/%s", m.in.id, name), []byte(text), 0)

@@ -11,15 +11,16 @@ import (
 
 // System call numbers that package syscall lacks.
 const (
-	sysPidfdOpen, sysPidfdGetfd = 434, 438
-	sysRseq                     = 334
+	sysRseq       = 334
+	sysPidfdOpen  = 434
+	sysPidfdGetfd = 438
 )
 
-// notifyFD is a seccomp notification descriptor, from which a light run receives the program's intercepted system calls.
-// A thread blocks in its call until it gets a response.
+// notifyFD is a seccomp notification descriptor, from which a light run receives the program's intercepted system
+// calls. A thread blocks in its call until it gets a response.
 type notifyFD int
 
-// notification is struct seccomp_notif.
+// notification is struct seccomp_notif: a system call in which a thread waits for an answer.
 type notification struct {
 	id            uint64
 	thread, flags uint32
@@ -50,47 +51,54 @@ func takeDescriptor(process, fd int) (int, error) {
 	return int(n), nil
 }
 
-// next waits for the next call. ok is false on timeout, and over is true if the program has exited. A negative timeout
-// waits forever.
-func (n notifyFD) next(within time.Duration) (call notification, ok, over bool) {
-	const request, readable, ended = 0xc0502100, 1, 0x10 // SECCOMP_IOCTL_NOTIF_RECV, POLLIN, POLLHUP
+// next waits for the next call. ok is false on timeout, and exited is true if the program has exited. A negative
+// timeout waits forever.
+func (n notifyFD) next(timeout time.Duration) (call notification, ok, exited bool) {
+	const request, readable, hungUp = 0xc0502100, 1, 0x10 // SECCOMP_IOCTL_NOTIF_RECV, POLLIN, POLLHUP
 	for {
-		wanted := struct {
+		pollFD := struct {
 			fd              int32
-			events, happens int16
+			events, revents int16
 		}{int32(n), readable, 0}
-		limit := syscall.NsecToTimespec(int64(within))
+		limit := syscall.NsecToTimespec(int64(timeout))
 		at := unsafe.Pointer(&limit)
-		if within < 0 {
+		if timeout < 0 {
 			at = nil
 		}
-		_, _, e := syscall.Syscall6(syscall.SYS_PPOLL, uintptr(unsafe.Pointer(&wanted)), 1, uintptr(at), 0, 0, 0)
+		_, _, e := syscall.Syscall6(syscall.SYS_PPOLL, uintptr(unsafe.Pointer(&pollFD)), 1, uintptr(at), 0, 0, 0)
 		switch {
 		case e == syscall.EINTR:
 			continue
-		case e != 0 || wanted.happens == 0:
+		case e != 0 || pollFD.revents == 0:
 			return call, false, e != 0
-		case wanted.happens&readable == 0:
-			return call, false, wanted.happens&ended != 0
+		case pollFD.revents&readable == 0:
+			return call, false, pollFD.revents&hungUp != 0
 		}
+
+		// The receive fails if the thread was killed after the poll. The wait then begins again.
 		call = notification{}
-		if _, _, e = syscall.Syscall(syscall.SYS_IOCTL, uintptr(n), request, uintptr(unsafe.Pointer(&call))); e == 0 {
+		_, _, e = syscall.Syscall(syscall.SYS_IOCTL, uintptr(n), request, uintptr(unsafe.Pointer(&call)))
+		if e == 0 {
 			return call, true, false
-		} // it has been killed meanwhile
+		}
 	}
 }
 
-// answer completes a call with result, or lets the kernel execute it if made is true.
-func (n notifyFD) answer(id uint64, result int64, made bool) {
-	const request, goOn = 0xc0182101, 1 // SECCOMP_IOCTL_NOTIF_SEND, SECCOMP_USER_NOTIF_FLAG_CONTINUE
+// answer completes a call with result, or lets the kernel execute it if execute is true.
+func (n notifyFD) answer(id uint64, result int64, execute bool) {
+	const request, flagContinue = 0xc0182101, 1 // SECCOMP_IOCTL_NOTIF_SEND, SECCOMP_USER_NOTIF_FLAG_CONTINUE
 	r := notificationReply{id: id, value: result}
 	switch {
-	case made:
-		r.value, r.flags = 0, goOn
+	case execute:
+		r.value = 0
+		r.flags = flagContinue
 	case result < 0 && result > -4096:
-		r.value, r.fail = 0, int32(result)
+		r.value = 0
+		r.fail = int32(result)
 	}
-	_, _, _ = syscall.Syscall(syscall.SYS_IOCTL, uintptr(n), request, uintptr(unsafe.Pointer(&r))) // fails only if the thread was killed
+
+	// This fails only if the thread was killed.
+	_, _, _ = syscall.Syscall(syscall.SYS_IOCTL, uintptr(n), request, uintptr(unsafe.Pointer(&r)))
 }
 
 // pollNow polls a copy of the program's epoll descriptor without blocking, and writes the events to the program's

@@ -9,21 +9,24 @@ import (
 	"syscall"
 )
 
-// Some system calls introduce nondeterminism that cannot be removed. They are only observed: the kernel runs them, no
-// virtual time passes, and the run gets a warning. The calls that concern file times are observed too (filetimes.go).
+// Some system calls introduce nondeterminism that cannot be removed. They are only audited: the kernel runs them, no
+// virtual time passes, and the run gets a warning. The calls that concern file times are audited too (filetimes.go).
 
 const (
-	sysRenameat2, sysStatx, sysFchmodat2 = 316, 332, 452
+	sysRenameat2 = 316
+	sysStatx     = 332
+	sysFchmodat2 = 452
 
 	// unusedPID is above Linux's PID_MAX_LIMIT, so a signal for it reaches no process.
 	unusedPID = 1<<22 + 1
 
-	// maxFreeAudits is the number of consecutive observed calls that take no virtual time. Further ones are treated like
-	// intercepted calls, which do; otherwise a loop that polls for a file would never time out.
+	// maxFreeAudits is the number of consecutive audited calls that take no virtual time. Further ones are treated
+	// like intercepted calls, which do; otherwise a loop that polls for a file would never time out.
 	maxFreeAudits = 1000
 )
 
-// callAuditor handles the system calls in observedCalls.
+// callAuditor warns of system calls whose results may differ between runs, and tells the fileClock of calls that
+// concern file times.
 type callAuditor struct {
 	mode     *mode
 	procs    *processTable
@@ -32,7 +35,8 @@ type callAuditor struct {
 	external *externalWaits
 	files    *fileClock
 
-	consecutive int // observed calls since the last intercepted one
+	// consecutive counts the audited calls since the last intercepted one.
+	consecutive int
 }
 
 const warnIDs = "it got the number of a process or thread, which the system chooses"
@@ -46,6 +50,8 @@ var changingCalls = []uint32{
 	syscall.SYS_CHMOD, syscall.SYS_FCHMOD, syscall.SYS_FCHMODAT, sysFchmodat2,
 }
 
+// auditedCalls lists the calls that return IDs, resource usage or file times, open or change files, or use the
+// kernel's clock and timers.
 var auditedCalls = append([]uint32{
 	syscall.SYS_GETPID, syscall.SYS_GETPPID, syscall.SYS_GETTID,
 	syscall.SYS_GETRUSAGE, syscall.SYS_TIMES, syscall.SYS_SYSINFO, syscall.SYS_OPENAT, syscall.SYS_OPEN,
@@ -55,9 +61,9 @@ var auditedCalls = append([]uint32{
 	syscall.SYS_UTIME, syscall.SYS_UTIMES, syscall.SYS_FUTIMESAT, syscall.SYS_UTIMENSAT,
 }, changingCalls...)
 
-// audit handles the running thread's system call if it is one of observedCalls, usually by raising a warning. It
-// returns true if the caller should just resume the thread, without changing the schedule or the clock. After
-// maxObserved such calls in a row it returns false (except for sysmon), so that a loop of them can be preempted.
+// audit handles the running thread's system call if it is one of auditedCalls, usually by raising a warning. It returns
+// true if the caller should just resume the thread, without changing the schedule or the clock. After maxFreeAudits
+// such calls in a row it returns false (except for sysmon), so that a loop of them can be preempted.
 func (ca *callAuditor) audit(t *thread) bool {
 	if !ca.mode.auditsCall(t) || t.onRepeat != nil {
 		ca.consecutive = 0
@@ -70,7 +76,7 @@ func (ca *callAuditor) audit(t *thread) bool {
 	return ca.consecutive <= maxFreeAudits || t.proc.sysmon.thread == t
 }
 
-// noteCall handles a system call that is observed but not emulated. It raises a warning if the result may differ
+// noteCall handles a system call that is audited but not emulated. It raises a warning if the result may differ
 // between runs, and tracks file times and kernel timers.
 func (ca *callAuditor) noteCall(t *thread) {
 	if slices.Contains(changingCalls, uint32(t.call())) {
@@ -100,17 +106,19 @@ func (ca *callAuditor) noteCall(t *thread) {
 	case syscall.SYS_UTIME, syscall.SYS_UTIMES, syscall.SYS_FUTIMESAT, syscall.SYS_UTIMENSAT:
 		ca.files.maybeChanged = true
 		ca.files.noteExplicitTimes(t)
-	default:
+	default: // the stat family
 		t.stopAtReturn, t.onReturn = true, func() { ca.files.rewriteStat(t); ca.progress.invisibleStop = true }
 	}
 }
 
+// noteOpen handles a call that opens the named file with the given flags.
 func (ca *callAuditor) noteOpen(name string, flags uint64) {
 	if changesByItself(name) {
 		ca.warnings.add("it opened " + name + ", whose contents change by themselves")
 	}
 	if flags&(syscall.O_WRONLY|syscall.O_RDWR|syscall.O_CREAT) != 0 {
-		ca.files.maybeChanged, ca.files.openedForWriting = true, true
+		ca.files.maybeChanged = true
+		ca.files.openedForWriting = true
 	}
 }
 
@@ -131,7 +139,8 @@ func changesByItself(name string) bool {
 	case strings.HasPrefix(name, "/dev/"):
 		return last == "random" || last == "urandom"
 	case strings.HasPrefix(name, "/proc/"):
-		return slices.Contains([]string{"stat", "statm", "status", "io", "meminfo", "vmstat", "diskstats", "loadavg", "uptime", "uuid"}, last)
+		return slices.Contains([]string{"stat", "statm", "status", "io", "meminfo", "vmstat",
+			"diskstats", "loadavg", "uptime", "uuid"}, last)
 	}
 	return false
 }

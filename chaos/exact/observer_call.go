@@ -20,8 +20,10 @@ type observation struct {
 	files    *fileClock
 
 	observer Observer
-	calls    []CallFilter
-	waiting  map[*thread]bool // threads that are stopped before a call that the observer has yet to see
+	// calls is the result of Observer.Calls.
+	calls []CallFilter
+	// waiting is the set of threads that are stopped before a call that the observer has yet to see.
+	waiting map[*thread]bool
 }
 
 // Call is a system call that the program is about to make, as passed to Observer.Observe.
@@ -58,6 +60,7 @@ func (c *Call) Kill() {
 // After arranges for f to be called with the call's result, which is a negated errno if it failed.
 func (c *Call) After(f func(result int64)) {
 	t, next := c.t, c.t.onReturn
+	// If only the observer needs the stop at the return, it must not affect the schedule.
 	if !t.stopAtReturn {
 		next = func() { c.by.progress.invisibleStop = true }
 	}
@@ -90,15 +93,20 @@ func (o *observation) install(m *image) error {
 	if o.observer == nil {
 		return nil
 	}
-	if o.calls, o.waiting = o.observer.Calls(), map[*thread]bool{}; len(o.calls) > most {
+	o.calls = o.observer.Calls()
+	o.waiting = map[*thread]bool{}
+	if len(o.calls) > most {
 		return fmt.Errorf("the observer has %d call filters, at most %d are allowed", len(o.calls), most)
 	}
+
+	// For each CallFilter, the program compares the call's number and then the masked argument.
 	const nr, architecture, arguments, amd64, and = 0, 4, 16, 0xc000003e, 0x54
 	var p []byte
 	add := func(code uint16, yes, no uint8, k uint32) {
 		p = binary.LittleEndian.AppendUint16(p, code)
 		p = binary.LittleEndian.AppendUint32(append(p, yes, no), k)
 	}
+
 	add(bpfLoad, 0, 0, architecture)
 	add(bpfJumpIfEqual, 1, 0, amd64)
 	add(bpfReturn, 0, 0, retAllow)
@@ -122,11 +130,12 @@ func (o *observation) claims(t *thread) bool {
 	}) {
 		return false
 	}
+
 	o.waiting[t] = true
 	if data, _ := syscall.PtraceGetEventMsg(t.id); data != observerOnly {
 		return false
 	}
-	t.mayBlock = t.stopAtReturn // the thread is repeating a call in which it was blocked; see interrupted
+	t.mayBlock = t.stopAtReturn // the thread is repeating a call in which it was blocked; see handleWatchdogStop
 	return true
 }
 
@@ -137,9 +146,10 @@ func (o *observation) showCall(t *thread) {
 		return
 	}
 	delete(o.waiting, t)
-	if int64(t.call()) < 0 {
+	if int64(t.call()) < 0 { // see thread.answer
 		return
 	}
+
 	c := &Call{Number: t.call(), Process: t.proc.id, Thread: t.id, by: o, t: t}
 	for i := range c.Args {
 		c.Args[i] = t.argument(i)

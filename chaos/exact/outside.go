@@ -20,11 +20,13 @@ type externalWaits struct {
 	warnings *warnings
 	queue    *runQueue
 
-	// realTimeIdle is set once the program depends on something outside the run, such as another process or a kernel timer.
-	// From then on, idle time always passes in real time.
+	// realTimeIdle is set once the program depends on something outside the run, such as another process or a kernel
+	// timer. From then on, idle time always passes in real time.
 	realTimeIdle bool
-	input        string   // the file behind the program's standard input
-	inherited    []string // the files that the program inherited at its start
+	// input is the file behind the program's standard input, named as in /proc/PID/fd.
+	input string
+	// inherited lists the files that the program had open at its start, named in the same way.
+	inherited []string
 }
 
 const warnKernelTimer = "it waited with a timer or timeout of the kernel, which counts real time"
@@ -47,9 +49,9 @@ var socketCalls = map[uint64]int{
 	syscall.SYS_CONNECT: syscall.SO_SNDTIMEO,
 }
 
-// classifyBlocked sets t.realTime for a thread that has just blocked in a system call, and raises a warning if it is true.
-// That is the case if the wait depends on real time: on standard input, on a lock held outside the run, or on a kernel
-// timeout.
+// classifyBlocked sets t.realTime for a thread that has just blocked in a system call, and raises a warning if it is
+// true. That is the case if the wait depends on real time: on standard input, on a lock held outside the run, or on a
+// kernel timeout.
 func (ew *externalWaits) classifyBlocked(t *thread) {
 	argument, timed := timedCalls[t.call()]
 	option, onSocket := socketCalls[t.call()]
@@ -67,10 +69,12 @@ func (ew *externalWaits) classifyBlocked(t *thread) {
 // waitsForOutsideLock reports whether a thread waits to lock a file that a process outside the run has locked.
 func (ew *externalWaits) waitsForOutsideLock(t *thread) bool {
 	var file syscall.Stat_t
-	if t.call() != syscall.SYS_FLOCK && t.call() != syscall.SYS_FCNTL ||
+	if (t.call() != syscall.SYS_FLOCK && t.call() != syscall.SYS_FCNTL) ||
 		syscall.Stat(fmt.Sprintf("/proc/%d/fd/%d", t.proc.id, t.argument(0)), &file) != nil {
 		return false
 	}
+
+	// A line with "->" is a waiter, and not the lock's owner.
 	locks, _ := os.ReadFile("/proc/locks")
 	for line := range strings.Lines(string(locks)) { // "1: FLOCK ADVISORY WRITE pid major:minor:inode 0 EOF"
 		if f := strings.Fields(line); len(f) > 5 && f[1] != "->" && strings.HasSuffix(f[5], fmt.Sprint(":", file.Ino)) {
@@ -94,12 +98,13 @@ func (ew *externalWaits) leadsOutside(file string) bool {
 	return !own || slices.Contains(ew.inherited, file)
 }
 
-// awaitedDescriptors returns the file descriptors that a waiting thread is waiting for, if any. known is false if its system call
-// is not understood, so that it may be waiting for something outside the run.
+// awaitedDescriptors returns the file descriptors that a waiting thread is waiting for, if any. known is false if its
+// system call is not understood, so that it may be waiting for something outside the run.
 func (t *thread) awaitedDescriptors() (fds []uint64, known bool) {
 	if _, ok := socketCalls[t.call()]; ok && !t.held {
 		return []uint64{t.argument(0)}, true
 	}
+
 	switch t.call() {
 	case syscall.SYS_EPOLL_WAIT, syscall.SYS_EPOLL_PWAIT, sysEpollPwait2:
 		info, err := os.ReadFile(fmt.Sprintf("/proc/%d/fdinfo/%d", t.proc.id, t.argument(0)))
@@ -122,6 +127,7 @@ func (t *thread) awaitedDescriptors() (fds []uint64, known bool) {
 func (ew *externalWaits) handleKernelTimer(t *thread) {
 	const realTimer, absolute = 0, 1 // ITIMER_REAL; TIMER_ABSTIME and TFD_TIMER_ABSTIME
 	ew.warnings.add("it set a timer of the system, as a CPU profile does")
+
 	switch call := t.call(); {
 	case call == syscall.SYS_SETITIMER && t.argument(0) != realTimer, call == syscall.SYS_ALARM && t.argument(0) == 0:
 		return
@@ -141,6 +147,8 @@ func (ew *externalWaits) makeRelative(t *thread) {
 	if !ok || until == 0 {
 		return
 	}
+
+	// At least a nanosecond must be left: zero would disarm the timer.
 	left := max(until, ew.clock.now()+1) - ew.clock.now()
 	_ = writeMemory(t.proc.id, scratchArea, slices.Concat(timespec(interval), timespec(left)))
 	before := t.regs
@@ -148,7 +156,7 @@ func (ew *externalWaits) makeRelative(t *thread) {
 	t.stopAtReturn, t.onReturn = true, func() { t.regs.Rsi, t.regs.Rdx, t.regsDirty = before.Rsi, before.Rdx, true }
 }
 
-// warnIfSealed is called for a thread that is blocked in the kernel. In a sealed run it raises a warning, because the
+// warnIfSealed raises a warning if a thread of a sealed run is blocked in the kernel, because the
 // kernel may wake the thread at any moment, outside the scheduler's control. Waiting for a child process is exempt.
 func (ew *externalWaits) warnIfSealed(t *thread) {
 	if ew.mode.sealed && !t.awaitsChild() {

@@ -20,6 +20,7 @@ type patcher struct {
 	orders *orders
 }
 
+// chunkSize is the number of bytes of code that are patched at one fault.
 const chunkSize = 4 * pageSize
 
 // prepareBreakpoints arranges for a Go program's line breakpoints to be set when main.main begins. It is called before
@@ -27,9 +28,10 @@ const chunkSize = 4 * pageSize
 func (pa *patcher) prepareBreakpoints(m *image, p *process) {
 	o := pa.orders
 	p.breakpoints = breakpoints{}
-	if !p.isGo || o.breakpointPolicy.syncLineOdds == 0 && !pa.mode.countsLaps() {
+	if !p.isGo || (o.breakpointPolicy.syncLineOdds == 0 && !pa.mode.countsLaps()) {
 		return
 	}
+
 	if table := p.functions(); table != nil {
 		if main, found := table.named("main.main"); found {
 			p.breakpoints.at = map[uint64]*breakpoint{}
@@ -40,6 +42,7 @@ func (pa *patcher) prepareBreakpoints(m *image, p *process) {
 			return
 		}
 	}
+
 	o.breakpointPolicy.noLineTable = o.breakpointPolicy.syncLineOdds != 0
 	o.callOdds = max(o.callOdds, 2*o.breakpointPolicy.hitOdds) // system calls are the only preemption points left
 }
@@ -49,23 +52,26 @@ func (pa *patcher) prepareBreakpoints(m *image, p *process) {
 func (pa *patcher) protectCode(t *thread) {
 	p := t.proc
 	for _, own := range p.functions().ownCode() {
+		// Only whole pages can be protected.
 		pages := addressRange{(own.from + pageSize - 1) &^ (pageSize - 1), own.to &^ (pageSize - 1)}
 		if pages.from+chunkSize > pages.to || !t.protect(pages, syscall.PROT_READ) {
 			pa.setBreakpoints(t, own)
 			continue
 		}
+
 		p.breakpoints.protected = append(p.breakpoints.protected, pages)
 		pa.setBreakpoints(t, addressRange{own.from, pages.from})
 		pa.setBreakpoints(t, addressRange{pages.to, own.to})
 	}
 }
 
+// protect makes the thread call mprotect, and reports whether that succeeded.
 func (t *thread) protect(pages addressRange, protection uint64) bool {
 	return t.injectCall(syscall.SYS_MPROTECT, pages.from, pages.to-pages.from, protection)
 }
 
-// handleFault checks whether thread t stopped at a fault in code that protectCode made non-executable. If so, it sets the
-// breakpoints in that chunk and makes it executable. It reports whether it has handled the stop.
+// handleFault checks whether thread t stopped at a fault in code that protectCode made non-executable. If so, it sets
+// the breakpoints in that chunk and makes it executable. It reports whether it has handled the stop.
 func (pa *patcher) handleFault(t *thread, status int) bool {
 	b := &t.proc.breakpoints
 	if status != int(syscall.SIGSEGV) || len(b.protected) == 0 || syscall.PtraceGetRegs(t.id, &t.regs) != nil {
@@ -76,9 +82,12 @@ func (pa *patcher) handleFault(t *thread, status int) bool {
 	if i < 0 {
 		return false
 	}
+
+	// The parts of the range before and after the chunk stay protected.
 	all, first := b.protected[i], at&^(chunkSize-1)
 	chunk := addressRange{max(first, all.from), min(first+chunkSize, all.to)}
-	b.protected = slices.Replace(b.protected, i, i+1, addressRange{all.from, chunk.from}, addressRange{chunk.to, all.to})
+	b.protected = slices.Replace(b.protected, i, i+1,
+		addressRange{all.from, chunk.from}, addressRange{chunk.to, all.to})
 	pa.setBreakpoints(t, chunk)
 	return t.protect(chunk, syscall.PROT_READ|syscall.PROT_EXEC)
 }
@@ -89,12 +98,16 @@ func (pa *patcher) setBreakpoints(t *thread, r addressRange) {
 	if p.functions() == nil || !readMemory(p.id, r.from, code) { // a forked process has no table
 		return
 	}
+
+	// The patches go into a copy of the code, which is written back at once.
 	for f := range p.functions().within(r) {
 		from, to := max(f.entry, r.from), min(f.end, r.to)
 		original := f.code()
-		if !f.isUserCode() || original == nil || !bytes.Equal(original[from-f.entry:to-f.entry], code[from-r.from:to-r.from]) {
+		if !f.isUserCode() || original == nil ||
+			!bytes.Equal(original[from-f.entry:to-f.entry], code[from-r.from:to-r.from]) {
 			continue // a mocking library may have patched it
 		}
+
 		if pa.orders.breakpointPolicy.syncLineOdds != 0 {
 			for _, l := range f.lines() {
 				if from <= l.at && l.at < to && pa.selectsLine(l) {
@@ -108,12 +121,14 @@ func (pa *patcher) setBreakpoints(t *thread, r addressRange) {
 			changed = true
 		}
 	}
+
 	if changed {
 		t.writeCode(r.from, code)
 	}
 }
 
-// selectsLine reports whether the seed selects line l for a breakpoint. Each line is decided independently of the others.
+// selectsLine reports whether the seed selects line l for a breakpoint. Each line is decided independently of the
+// others.
 func (pa *patcher) selectsLine(l line) bool {
 	policy := &pa.orders.breakpointPolicy
 	odds := policy.syncLineOdds

@@ -4,8 +4,8 @@ package exact
 
 import "time"
 
-// newScheduler creates a scheduler and its parts, and starts the clock c. Each part has one job, and points only to parts
-// that are created before it. The one call in the other direction is stepper.dispatch.
+// newScheduler creates a scheduler and its parts, and starts the clock c. Each part has one job, and points only to
+// parts that are created before it. The one call in the other direction is stepper.dispatch.
 func newScheduler(c *clock, o Options) *scheduler {
 	light := o.Light && !o.Orders
 	m := &mode{seed: o.Seed, sealed: o.Sealed, fakePID: o.FakePID, calm: o.Calm || o.Sealed, wantsLight: light,
@@ -62,8 +62,8 @@ func (sc *scheduler) addGoParts(o Options) {
 	sc.stepper = &stepper{progress: sc.progress, lifecycle: sc.lifecycle, patcher: sc.patcher, dispatch: sc.handleStop}
 	sc.spins = &spinDetector{mode: m, clock: c, procs: sc.procs, progress: sc.progress, journal: sc.journal,
 		warnings: sc.warnings, queue: sc.queue, sysmon: sc.sysmon, stepper: sc.stepper}
-	sc.tests = &testSeeder{mode: m, clock: c, procs: sc.procs, progress: sc.progress, journal: sc.journal, orders: sc.orders,
-		laps: &sc.spins.laps, queue: sc.queue, wanted: o.Tests}
+	sc.tests = &testSeeder{mode: m, clock: c, procs: sc.procs, progress: sc.progress, journal: sc.journal,
+		orders: sc.orders, laps: &sc.spins.laps, queue: sc.queue, wanted: o.Tests}
 	sc.explorer = &explorer{clock: c, progress: sc.progress, journal: sc.journal, orders: sc.orders, queue: sc.queue,
 		sysmon: sc.sysmon, emulator: sc.emulator, stepper: sc.stepper, tests: sc.tests}
 

@@ -18,18 +18,23 @@ type poller struct {
 	network  *network
 }
 
-// handle handles a thread that waits for descriptors, or for a signal in sigtimedwait.
+// handle emulates a call that waits for descriptors, or for a signal in sigtimedwait.
 func (pl *poller) handle(t *thread) {
 	pl.network.checkBurst(t.proc)
 	pl.clock.advance(pollCost)
 	t.deadline = pl.pollDeadline(t)
-	if t.deadline == pl.clock.now() && t.inSystemStack() { // Go polls like this after it has stopped the world, usually for garbage collection
+
+	// Go polls with a zero timeout on the system stack after it has stopped the world, usually for a garbage
+	// collection. This is where a collection takes its virtual time.
+	if t.deadline == pl.clock.now() && t.inSystemStack() {
 		pl.clock.advance(gcCost)
 		if !pl.mode.sealed { // a process may map far more than its heap, and one clock serves all processes
 			pl.clock.advance(t.proc.memoryGrowth() * gcCostPerMiB)
 		}
 		return
 	}
+
+	// A poll with a zero timeout cannot block, so it goes to the kernel unchanged.
 	if t.deadline > pl.clock.now() || t.deadline == 0 {
 		t.saveSets()
 		pl.probe(t)
@@ -45,20 +50,21 @@ func (pl *poller) pollDeadline(t *thread) uint64 {
 		}
 		return now + uint64(int32(n))*1e6
 	}
-	pointer := func(at uint64) uint64 {
+	timespecAt := func(at uint64) uint64 {
 		if at == 0 {
 			return 0
 		}
 		span, _ := readTimespec(t, at)
 		return toDeadline(now + span)
 	}
+
 	switch t.call() {
 	case syscall.SYS_POLL:
 		return milliseconds(t.argument(2))
 	case syscall.SYS_PPOLL, syscall.SYS_RT_SIGTIMEDWAIT:
-		return pointer(t.argument(2))
+		return timespecAt(t.argument(2))
 	case syscall.SYS_PSELECT6:
-		return pointer(t.argument(4))
+		return timespecAt(t.argument(4))
 	case syscall.SYS_SELECT: // its timeout has microseconds
 		at := t.argument(4)
 		if at == 0 || t.proc.word(at) >= never/1_000_000_000 {
@@ -66,7 +72,7 @@ func (pl *poller) pollDeadline(t *thread) uint64 {
 		}
 		return toDeadline(now + t.proc.word(at)*1e9 + t.proc.word(at+8)*1e3)
 	case sysEpollPwait2:
-		return pointer(t.argument(3))
+		return timespecAt(t.argument(3))
 	default:
 		return milliseconds(t.argument(3))
 	}
@@ -78,6 +84,8 @@ func (pl *poller) probe(t *thread) {
 		pl.pollDirectly(t)
 		return
 	}
+
+	// Replace the call's timeout by zero.
 	before, first := t.regs, !t.polling
 	switch t.call() {
 	case syscall.SYS_POLL:
@@ -91,19 +99,26 @@ func (pl *poller) probe(t *thread) {
 	default:
 		t.regs.R10 = 0
 	}
-	t.regsDirty, t.stopAtReturn, t.polling = true, true, true
+
+	t.regsDirty = true
+	t.stopAtReturn = true
+	t.polling = true
 	t.onReturn = func() {
 		n, interrupted := int64(t.regs.Rax), t.interruptedInCall()
 		t.regs = before
 		if interrupted { // the kernel's code for a restart must not reach the program
 			n = -int64(syscall.EINTR)
 		}
+		// For sigtimedwait, EAGAIN means that nothing is ready.
 		if n != 0 && (t.call() != syscall.SYS_RT_SIGTIMEDWAIT || n != -int64(syscall.EAGAIN)) {
 			reportRemainder(t, pl.clock.now())
-			t.deadline, t.polling = 0, false
+			t.deadline = 0
+			t.polling = false
 			t.answer(n)
 			return
 		}
+
+		// Nothing is ready. The thread waits until scheduler.handleIdle makes it poll again, or until its deadline.
 		t.writeSets(t.selectSets)
 		t.polledAt = pl.progress.resumes
 		pl.queue.wait(t.deadline)
@@ -116,16 +131,19 @@ func (pl *poller) probe(t *thread) {
 // pollAgain takes a thread that is waiting for file descriptors off the wait list, and makes it poll them again.
 func (pl *poller) pollAgain(t *thread) {
 	pl.queue.waiting = without(pl.queue.waiting, t)
+
 	if pl.mode.untraced {
 		pl.queue.current = t
 		pl.pollInTracer(t)
 		return
 	}
 	if pl.pollsDirectly(t) {
-		t.scheduledAt, pl.progress.invisibleStop = pl.clock.now(), false
+		t.scheduledAt = pl.clock.now()
+		pl.progress.invisibleStop = false
 		pl.pollDirectly(t)
 		return
 	}
+
 	t.repeat(t.regs, func() { pl.probe(t) })
 	pl.queue.current = t
 }
@@ -143,6 +161,7 @@ func (t *thread) saveSets() {
 	}
 }
 
+// writeSets overwrites the three descriptor sets of the thread's select call.
 func (t *thread) writeSets(sets []byte) {
 	for i, size := 0, len(sets)/3; i < 3 && size > 0; i++ {
 		_ = writeMemory(t.proc.id, t.argument(1+i), sets[i*size:][:size]) // a set may be null
@@ -168,29 +187,33 @@ func (pl *poller) pollsDirectly(t *thread) bool {
 	return pl.mode.sealed && (t.call() == syscall.SYS_EPOLL_WAIT || t.call() == syscall.SYS_EPOLL_PWAIT)
 }
 
-// pollDirectly replaces scheduler.probe for a thread for which pollsDirectly is true: the tracer itself checks whether
+// pollDirectly replaces probe for a thread for which pollsDirectly is true: the tracer itself checks whether
 // the thread's descriptors are ready.
 func (pl *poller) pollDirectly(t *thread) {
 	first := !t.polling
 	pl.queue.current = t
 	pl.network.awaitDelivery(t.proc)
-	if pl.pollInTracer(t); pl.queue.current != t && first {
+	pl.pollInTracer(t)
+	if pl.queue.current != t && first {
 		pl.sysmon.handOffIfGoroutine(t)
 	}
 }
 
-// pollInTracer handles a thread's epoll wait by polling without blocking. It answers the call if a descriptor is ready, the
-// poll fails or the timeout has expired, and otherwise deschedules the thread.
+// pollInTracer handles a thread's epoll wait by polling a copy of its epoll descriptor without blocking. It answers the
+// call if a descriptor is ready, the poll fails or the timeout has expired, and otherwise deschedules the thread.
 func (pl *poller) pollInTracer(t *thread) {
 	n, err := pollNow(t.proc.id, int(t.argument(0)), t.argument(1), int(t.argument(2)))
 	if e := syscall.Errno(0); errors.As(err, &e) && e != syscall.EINTR {
 		n = -int64(e)
 	}
-	if n != 0 || t.deadline != 0 && t.deadline <= pl.clock.now() {
-		t.deadline, t.polling = 0, false
+
+	if n != 0 || (t.deadline != 0 && t.deadline <= pl.clock.now()) {
+		t.deadline = 0
+		t.polling = false
 		t.answer(n)
 		return
 	}
-	t.polling, t.polledAt = true, pl.progress.resumes
+	t.polling = true
+	t.polledAt = pl.progress.resumes
 	pl.queue.wait(t.deadline)
 }

@@ -15,11 +15,16 @@ const (
 	lastPort  = 31999
 )
 
+// portNumbers maps between the virtual ports that the program sees and the kernel's real ports.
 type portNumbers struct {
-	next     uint16
-	virtual  map[uint16]uint16 // virtual port by real port
-	real     map[uint16]uint16 // real port by virtual port
-	explicit map[uint16]bool   // the program asked for this port explicitly
+	// next is the virtual port that was assigned last. The seed chooses its initial value.
+	next uint16
+	// virtual maps a real port to its virtual port.
+	virtual map[uint16]uint16
+	// real maps a virtual port to its real port.
+	real map[uint16]uint16
+	// explicit is the set of ports that the program has asked for by number. They are not translated.
+	explicit map[uint16]bool
 	// checked is the set of ports that the program has bound, or that were already checked for a listener outside the
 	// run.
 	checked map[uint16]bool
@@ -32,7 +37,8 @@ type portNumbers struct {
 type socket struct{ process, fd int }
 
 func newPortNumbers(seed uint64) portNumbers {
-	return portNumbers{next: uint16(firstPort + mix(seed)%(lastPort-firstPort)), virtual: map[uint16]uint16{}, real: map[uint16]uint16{},
+	return portNumbers{next: uint16(firstPort + mix(seed)%(lastPort-firstPort)),
+		virtual: map[uint16]uint16{}, real: map[uint16]uint16{},
 		explicit: map[uint16]bool{}, checked: map[uint16]bool{}, owner: map[uint16]socket{}}
 }
 
@@ -47,15 +53,16 @@ func (p *portNumbers) allocate(real uint16) uint16 {
 			break
 		}
 	}
-	p.virtual[real], p.real[p.next] = p.next, real
+	p.virtual[real] = p.next
+	p.real[p.next] = real
 	return p.next
 }
 
-// toVirtual returns the port number that the program sees for a real port. It assigns a virtual number to a new port, unless
-// the program asked for that port explicitly.
+// toVirtual returns the port number that the program sees for a real port. It assigns a virtual number to a new port,
+// unless the program asked for that port explicitly.
 func (p *portNumbers) toVirtual(real uint16) uint16 {
-	if seen, ok := p.virtual[real]; ok {
-		return seen
+	if virtual, ok := p.virtual[real]; ok {
+		return virtual
 	}
 	if real == 0 || p.explicit[real] {
 		return real
@@ -64,52 +71,58 @@ func (p *portNumbers) toVirtual(real uint16) uint16 {
 }
 
 // toReal returns the real port for a port number that the program uses. A number that is not virtual is returned
-// unchanged, and recorded in p.demanded.
-func (p *portNumbers) toReal(seen uint16) uint16 {
-	if real, ok := p.real[seen]; ok {
+// unchanged, and recorded in p.explicit.
+func (p *portNumbers) toReal(virtual uint16) uint16 {
+	if real, ok := p.real[virtual]; ok {
 		return real
 	}
-	p.explicit[seen] = true
-	return seen
+	p.explicit[virtual] = true
+	return virtual
 }
 
-// handleAddress handles bind, connect or sendto, whose socket address is at the address at. It replaces a virtual port by the
-// real one for the duration of the call, and detects communication with programs outside the run. A sealed run has no
-// virtual ports (see assignPort).
+// handleAddress handles bind, connect or sendto, whose socket address is at the address at. It replaces a virtual port
+// by the real one for the duration of the call, and detects communication with programs outside the run. A sealed run
+// has no virtual ports (see assignPort).
 func (nw *network) handleAddress(t *thread, at, size uint64) {
-	port, here, ok := portAt(t, at)
+	port, local, ok := portAt(t, at)
 	if ok && nw.mode.sealed {
 		if t.call() != syscall.SYS_SENDTO {
 			nw.assignPort(t)
 		}
 		return
 	}
+
 	nw.listens = nw.listens || t.call() == syscall.SYS_BIND
 	if !ok {
 		nw.handleUnixAddress(t, at, size)
 		return
 	}
+
 	call := t.call()
 	if port != 0 {
-		if (here || call == syscall.SYS_BIND) && nw.hasLocalPeer(t, port) {
+		if (local || call == syscall.SYS_BIND) && nw.hasLocalPeer(t, port) {
 			nw.external.noteLocalPeer()
 		}
 		setPort(t, at, nw.ports.toReal(port))
 	}
-	abroad, outside := call != syscall.SYS_BIND && !here, nw.external.realTimeIdle
+
+	// Another host answers in real time. A private network reaches none, so there the attempt is only recorded.
+	remote, wasRealTime := call != syscall.SYS_BIND && !local, nw.external.realTimeIdle
 	if nw.private {
-		nw.reachedOut, abroad = nw.reachedOut || !here, false
+		nw.reachedOut = nw.reachedOut || !local
+		remote = false
 	}
-	nw.external.realTimeIdle = outside || abroad
+	nw.external.realTimeIdle = wasRealTime || remote
+
 	t.stopAtReturn, t.onReturn = true, func() {
 		setPort(t, at, port)
 		switch {
-		case abroad && unreachable(-int64(t.regs.Rax)):
-			nw.external.realTimeIdle = outside
-		case abroad:
+		case remote && unreachable(-int64(t.regs.Rax)):
+			nw.external.realTimeIdle = wasRealTime
+		case remote:
 			nw.warnings.add("it talked to another host")
 		}
-		if call == syscall.SYS_CONNECT || call == syscall.SYS_BIND && port == 0 {
+		if call == syscall.SYS_CONNECT || (call == syscall.SYS_BIND && port == 0) {
 			nw.mapEphemeralPort(t)
 		}
 	}
@@ -117,7 +130,8 @@ func (nw *network) handleAddress(t *thread, at, size uint64) {
 
 // unreachable reports whether connect or sendto failed locally, without contacting another host.
 func unreachable(e int64) bool {
-	return slices.Contains([]syscall.Errno{syscall.ENETUNREACH, syscall.EADDRNOTAVAIL, syscall.EAFNOSUPPORT, syscall.EINVAL, syscall.EACCES, syscall.EPERM}, syscall.Errno(e))
+	return slices.Contains([]syscall.Errno{syscall.ENETUNREACH, syscall.EADDRNOTAVAIL, syscall.EAFNOSUPPORT,
+		syscall.EINVAL, syscall.EACCES, syscall.EPERM}, syscall.Errno(e))
 }
 
 // mapEphemeralPort assigns a virtual number to the port that the kernel chose for a socket in bind or connect.
@@ -129,11 +143,16 @@ func (nw *network) mapEphemeralPort(t *thread) {
 	if !binds {
 		t.proc.addConnection(t.argument(0))
 	}
+
+	// Only getsockname tells which port the kernel chose. So the thread makes that call before it goes on, and then
+	// gets the result of its own call back.
 	const size = scratchArea + 128
 	_ = writeMemory(t.proc.id, size, []byte{128, 0, 0, 0})
-	ask := result
-	ask.Orig_rax, ask.Rsi, ask.Rdx = syscall.SYS_GETSOCKNAME, scratchArea, size
-	t.repeat(ask, func() {
+	getsockname := result
+	getsockname.Orig_rax = syscall.SYS_GETSOCKNAME
+	getsockname.Rsi = scratchArea
+	getsockname.Rdx = size
+	t.repeat(getsockname, func() {
 		t.stopAtReturn = true
 		t.onReturn = func() {
 			if port, _, ok := portAt(t, scratchArea); ok && (binds || nw.ports.owner[port] != owner) {
@@ -179,11 +198,12 @@ func (nw *network) noteAccept(t *thread, port uint16) {
 }
 
 // portAt reads the port from a socket address, and reports whether the address is local. ok is false if it has no port.
-func portAt(t *thread, at uint64) (port uint16, here, ok bool) {
+func portAt(t *thread, at uint64) (port uint16, local, ok bool) {
 	var address [28]byte // struct sockaddr_in6
 	if !readMemory(t.proc.id, at, address[:2]) {
 		return 0, false, false
 	}
+
 	size := 8
 	switch binary.LittleEndian.Uint16(address[:]) {
 	case syscall.AF_INET:
@@ -192,12 +212,15 @@ func portAt(t *thread, at uint64) (port uint16, here, ok bool) {
 	default:
 		return 0, false, false
 	}
+
 	ok = readMemory(t.proc.id, at, address[:size])
 	return binary.BigEndian.Uint16(address[2:]), loopback(address[:]), ok
 }
 
+// setPort overwrites the port in the socket address at the address at. A failure is ignored: a read-only address holds
+// a port that the program chose itself.
 func setPort(t *thread, at uint64, port uint16) {
-	_ = writeMemory(t.proc.id, at+2, binary.BigEndian.AppendUint16(nil, port)) // a read-only address holds a port that the program chose itself
+	_ = writeMemory(t.proc.id, at+2, binary.BigEndian.AppendUint16(nil, port))
 }
 
 // loopback reports whether an address is on this machine only.
@@ -207,5 +230,5 @@ func loopback(address []byte) bool {
 	}
 	ip := [16]byte(address[8:24])
 	mapped := [12]byte{10: 0xff, 11: 0xff}
-	return ip == [16]byte{} || ip == [16]byte{15: 1} || [12]byte(ip[:12]) == mapped && ip[12] == 127
+	return ip == [16]byte{} || ip == [16]byte{15: 1} || ([12]byte(ip[:12]) == mapped && ip[12] == 127)
 }

@@ -13,9 +13,13 @@ import (
 
 // processTable lists the live processes of a run.
 type processTable struct {
-	root     *process
-	all      []*process
-	threads  int // number of threads created
+	// root is the process that Start has started.
+	root *process
+	// all lists the processes that have not exited, in the order of their creation.
+	all []*process
+	// threads is the number of threads created, not counting the root's first thread.
+	threads int
+	// finished is set once the root process has exited, which ends the run.
 	finished bool
 }
 
@@ -27,26 +31,42 @@ func (pt *processTable) byID(id int) *process {
 	return nil
 }
 
-// process is one of the program's processes.
+// process is one of the program's processes. The fields about its program are reset at each exec (loader.prepare).
 type process struct {
-	id               int
-	threads          []*thread
-	isGo             bool    // it runs a Go program
-	vforkParent      *thread // suspended until this process calls exec or exits (vfork)
-	sysmon           sysmonState
-	mapped           uint64 // bytes of address space that scheduler.place has assigned
-	entryPoint       uint64 // its program's entry point
-	switches         *switchPoints
-	file             []byte     // the mapped executable; nil until functions is called
-	table            *functions // the function table in file, or nil
-	hooks            map[uint64]*hook
-	paused           bool      // the process is stopped by SIGSTOP
-	parked           []*thread // its runnable threads while it is paused
-	breakpoints      breakpoints
-	traffic          traffic
-	basePages        uint64 // writable pages when grown was first called
-	switchesSearched bool   // findEntrance has been tried for this program
-	trapsSwitch      bool   // breakpoints will stop the next thread that enters a goroutine
+	id      int
+	threads []*thread
+	// isGo is set if the process runs a Go program.
+	isGo bool
+	// vforkParent is the thread that is suspended until this process calls exec or exits, or nil.
+	vforkParent *thread
+	// sysmon is the state of the Go runtime's sysmon thread.
+	sysmon sysmonState
+	// mapped is the number of bytes of address space that placeMapping has assigned.
+	mapped uint64
+	// entryPoint is the address of the program's entry point.
+	entryPoint uint64
+	// switches caches the result of the method switchPoints.
+	switches *switchPoints
+	// file is the mapped executable. It is nil until the method functions is called.
+	file []byte
+	// table is the function table in file, or nil.
+	table *functions
+	// hooks holds the breakpoints in Go's runtime and in package testing, by address.
+	hooks map[uint64]*hook
+	// paused is set while the process is stopped by SIGSTOP.
+	paused bool
+	// parked lists the threads that are runnable, but wait for the end of that pause.
+	parked []*thread
+	// breakpoints holds the patches in the program's own code.
+	breakpoints breakpoints
+	// traffic tracks writes and connections, to detect bursts (bursts.go).
+	traffic traffic
+	// basePages is the number of writable pages when memoryGrowth was first called.
+	basePages uint64
+	// switchesSearched is set once findSwitchPoints has been tried for this program.
+	switchesSearched bool
+	// trapsSwitch is set while breakpoints will stop the next thread that enters a goroutine.
+	trapsSwitch bool
 }
 
 func (p *process) add(t *thread) { p.threads = append(p.threads, t) }
@@ -75,8 +95,8 @@ func (p *process) cString(at uint64) string {
 	return string(text)
 }
 
-// memoryGrowth returns the growth of the process's memory since the first call, in MiB. It does not depend on which pages are
-// resident.
+// memoryGrowth returns the growth of the process's memory since the first call, in MiB. It does not depend on which
+// pages are resident.
 func (p *process) memoryGrowth() uint64 {
 	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.id))
 	var skip, pages uint64
@@ -93,7 +113,7 @@ func (p *process) descriptor(fd uint64) string {
 	return to
 }
 
-// openFiles returns the files that a process has open.
+// openFiles returns the files that a process has open, named as in /proc/PID/fd.
 func (p *process) openFiles() (files []string) {
 	for _, fd := range p.openDescriptors() {
 		files = append(files, p.descriptor(fd))

@@ -37,8 +37,8 @@ var tcpDelayCounters = []string{"RetransSegs", "TCPTimeouts", "TCPLossProbes", "
 	"TCPToZeroWindowAdv", "TCPWantZeroWindowAdv", "TCPMemoryPressures", "TCPAbortOnMemory", "TCPAbortOnTimeout",
 	"PruneCalled", "TCPBacklogDrop", "TCPRcvQDrop", "ListenOverflows", "TCPOFOQueue"}
 
-// disableTCPDelays configures TCP in the program's new network namespace to deliver data without delay. It must run before
-// the program drops the capabilities that this needs.
+// disableTCPDelays configures TCP in the program's new network namespace to deliver data without delay. It must run
+// before the program drops the capabilities that this needs.
 func (m *image) disableTCPDelays() error {
 	for _, setting := range tcpSettings {
 		path := "/proc/sys/net/ipv4/" + setting[0]
@@ -51,6 +51,8 @@ func (m *image) disableTCPDelays() error {
 			return fmt.Errorf("set %s in a network namespace: %w", path, err)
 		}
 	}
+
+	// Immediate acknowledgements and the initial windows are attributes of a route.
 	fd, err := m.in.call(syscall.SYS_SOCKET, syscall.AF_NETLINK, syscall.SOCK_RAW, syscall.NETLINK_ROUTE)
 	if err == nil {
 		err = m.writeAndClose(fd, quickAckRoute())
@@ -70,8 +72,8 @@ func (m *image) writeAndClose(fd uint64, data []byte) error {
 	return err
 }
 
-// quickAckRoute returns the netlink message for "ip route replace local 127.0.0.1 dev lo quickack 1 initcwnd 1000 initrwnd
-// 1000".
+// quickAckRoute returns the netlink message for "ip route replace local 127.0.0.1 dev lo quickack 1 initcwnd 1000
+// initrwnd 1000".
 func quickAckRoute() []byte {
 	const quickack, loopback, segments = 15, 1, 1000 // RTAX_QUICKACK; the first interface
 	word := func(n uint32) []byte { return binary.LittleEndian.AppendUint32(nil, n) }
@@ -89,10 +91,16 @@ func quickAckRoute() []byte {
 
 // tcpWatch reads the counters of a sealed run's network. Its open files keep the namespace alive after the run.
 type tcpWatch struct {
-	basic, extended *os.File
-	text            []byte
-	last            *process // the process that ran last
-	port            uint16   // the port number that was assigned last
+	// basic is /proc/PID/net/snmp.
+	basic *os.File
+	// extended is /proc/PID/net/netstat.
+	extended *os.File
+	// text is the buffer for reading either file.
+	text []byte
+	// last is the process that ran last, or nil once its packets have been delivered.
+	last *process
+	// port is the offset of the port that was assigned last, within the range of ephemeral ports.
+	port uint16
 }
 
 func watchTCP(id int) (w *tcpWatch, err error) {
@@ -143,6 +151,7 @@ func (nw *network) awaitDelivery(p *process) {
 	if w == nil || w.last == p || w.last == nil || slices.Contains(nw.warnings.texts, warnTCP) {
 		return
 	}
+
 	w.last = nil
 	for from := time.Now(); w.inFlight(); time.Sleep(pause) {
 		if time.Since(from) > timeout {
@@ -160,10 +169,13 @@ func (nw *network) checkTCP() {
 	if w == nil {
 		return
 	}
+
+	// If the counter TCPTimeouts is missing, the read has failed.
 	found := false
 	for _, f := range []*os.File{w.basic, w.extended} {
 		w.counters(f, len(w.text), func(name string, value uint64) {
-			if found = found || name == "TCPTimeouts"; value > 0 && slices.Contains(tcpDelayCounters, name) {
+			found = found || name == "TCPTimeouts"
+			if value > 0 && slices.Contains(tcpDelayCounters, name) {
 				nw.warnings.add(fmt.Sprintf("%s (%s is %d)", warnTCP, name, value))
 			}
 		})
@@ -181,18 +193,23 @@ func (nw *network) assignPort(t *thread) {
 	const first, count, mostTries = 32768, 28232, 1000 // Linux's ephemeral ports
 	before, size := t.regs, min(t.argument(2), syscall.SizeofSockaddrInet6)
 	address := make([]byte, size)
-	port, here, ok := portAt(t, t.argument(1))
+	port, local, ok := portAt(t, t.argument(1))
 	binds := t.call() == syscall.SYS_BIND
-	if !ok || !here || binds && port != 0 || !readMemory(t.proc.id, t.argument(1), address) {
-		nw.reachedOut = nw.reachedOut || ok && !here
+	if !ok || !local || (binds && port != 0) || !readMemory(t.proc.id, t.argument(1), address) {
+		nw.reachedOut = nw.reachedOut || (ok && !local)
 		return
 	}
+
+	// Each try turns the thread's call into a bind to the next port.
 	var try func(tries int)
 	try = func(tries int) {
 		nw.tcp.port = (nw.tcp.port + 1) % count
 		binary.BigEndian.PutUint16(address[2:], first+nw.tcp.port)
 		_ = writeMemory(t.proc.id, scratchArea, address) // otherwise the call fails
-		t.regs.Orig_rax, t.regs.Rsi, t.regsDirty, t.stopAtReturn = syscall.SYS_BIND, scratchArea, true, true
+		t.regs.Orig_rax = syscall.SYS_BIND
+		t.regs.Rsi = scratchArea
+		t.regsDirty = true
+		t.stopAtReturn = true
 		t.onReturn = func() {
 			switch result := int64(t.regs.Rax); {
 			case result == -int64(syscall.EADDRINUSE) && tries < mostTries:
@@ -200,7 +217,7 @@ func (nw *network) assignPort(t *thread) {
 			case binds:
 				t.regs = before
 				t.answer(result)
-			default:
+			default: // the connect itself follows
 				t.repeat(before, func() {})
 			}
 		}

@@ -14,10 +14,15 @@ type runQueue struct {
 	procs  *processTable
 	delays *delays
 
-	current       *thread
-	ready         []*thread // runnable threads, in the order in which they became so
-	waiting       []*thread // threads in emulated waits, in the order in which they began
-	blockedInCall []*thread // blocked in the kernel until another thread or an external event wakes them
+	// current is the one thread that may run, or nil while the next one is chosen.
+	current *thread
+	// ready lists the runnable threads, in the order in which they run by default.
+	ready []*thread
+	// waiting lists the threads in emulated waits, such as a futex or a sleep, in the order in which they began.
+	waiting []*thread
+	// blockedInCall lists the threads that are blocked in the kernel, until another thread or an external event wakes
+	// them.
+	blockedInCall []*thread
 }
 
 // push adds t to the end of the runnable threads.
@@ -32,10 +37,11 @@ func (q *runQueue) yield() {
 	q.current = nil
 }
 
-// wait deschedules the running thread until another thread wakes it, or the virtual clock reaches until.
-func (q *runQueue) wait(until uint64) {
+// wait deschedules the current thread until another thread wakes it, or the virtual clock reaches deadline. A deadline
+// of 0 means none.
+func (q *runQueue) wait(deadline uint64) {
 	t := q.current
-	t.deadline = until
+	t.deadline = deadline
 	q.waiting = append(q.waiting, t)
 	q.current = nil
 }
@@ -43,7 +49,9 @@ func (q *runQueue) wait(until uint64) {
 // wake moves a thread whose wait is over to the ready queue.
 func (q *runQueue) wake(t *thread) {
 	q.waiting = without(q.waiting, t)
-	t.deadline, t.futex, t.polling = 0, 0, false
+	t.deadline = 0
+	t.futex = 0
+	t.polling = false
 	q.push(t)
 	if m := &t.proc.sysmon; m.thread == t {
 		m.parked = false // otherwise it could be queued twice
@@ -76,12 +84,14 @@ func (q *runQueue) earliest() *thread {
 	return first
 }
 
-// timeOut wakes a thread whose deadline has passed.
+// timeOut wakes a thread whose deadline has passed, and gives its system call the result of a timeout.
 func (q *runQueue) timeOut(t *thread) {
 	switch {
 	case t.held || t.awaitsTest: // it has no call to answer
 		q.accountDelays()
-		t.held, t.awaitsTest, t.rank = false, false, 0
+		t.held = false
+		t.awaitsTest = false
+		t.rank = 0
 	case t.futex != 0:
 		t.fail(syscall.ETIMEDOUT)
 	case t.polling:

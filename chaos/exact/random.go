@@ -7,12 +7,15 @@ import (
 	"slices"
 )
 
-// The program's random bytes come from a state word on the clock's page. Each use adds gamma to it, and mix turns it
-// into eight bytes. The vDSO's getrandom does this inside the program, since a stop for each use would be far slower.
-// Before Linux 6.11 the vDSO lacks that function; the system call is then intercepted and answered from the same word.
+// The program's random bytes come from splitmix64, whose state is a word on the clock's page. Each use adds gamma to
+// it, and mix turns it into eight bytes. The vDSO's getrandom does this inside the program, since a stop for each use
+// would be far slower. Before Linux 6.11 the vDSO lacks that function; the system call is then intercepted and answered
+// from the same word.
 const (
+	// randomWord is the address of the state word.
 	randomWord = clockPage + 16
-	gamma      = 0x9e3779b97f4a7c15
+	// gamma is the increment of splitmix64.
+	gamma = 0x9e3779b97f4a7c15
 )
 
 func (c *clock) seedRandom(seed uint64) {
@@ -35,11 +38,14 @@ func (c *clock) fillRandom(data []byte) {
 func getrandomCode() []byte {
 	word := func(code []byte, n uint64) []byte { return binary.LittleEndian.AppendUint64(code, n) }
 	fold := func(by byte) []byte {
-		return []byte{0x48, 0x89, 0xc1, 0x48, 0xc1, 0xe9, by, 0x48, 0x31, 0xc8} // mov rcx, rax; shr rcx, by; xor rax, rcx
+		// mov rcx, rax; shr rcx, by; xor rax, rcx
+		return []byte{0x48, 0x89, 0xc1, 0x48, 0xc1, 0xe9, by, 0x48, 0x31, 0xc8}
 	}
 	times := func(n uint64) []byte {
 		return append(word([]byte{0x48, 0xb9}, n), 0x48, 0x0f, 0xaf, 0xc1) // movabs rcx, n; imul rax, rcx
 	}
+
+	// next is the body of the loop: it computes mix of the state word, and stores the eight bytes if they fit.
 	next := slices.Concat(
 		word([]byte{0x48, 0xb8}, gamma),      //   movabs rax, gamma
 		[]byte{0xf0, 0x49, 0x0f, 0xc1, 0x02}, //    lock xadd [r10], rax
@@ -52,6 +58,8 @@ func getrandomCode() []byte {
 			0x49, 0x83, 0xe9, 0x08, //              sub r9, 8
 		})
 	next = append(next, 0xeb, byte(-(len(next) + 2 + 5))) // jmp begin
+
+	// A state length of -1, in r8, is the request for the size.
 	code := []byte{
 		0x49, 0x83, 0xf8, 0xff, //                  cmp r8, -1
 		0x75, 23, //                                jne fill

@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// The host decides which pages of a program are resident. It reclaims file pages at any time, maps as many neighbours
-// of a faulting page as its page cache holds, and forms huge pages if it has free ones. A program that asks for the
+// The host decides which pages of a program are resident. It reclaims file pages at any time, maps as many pages around
+// a faulting page as its page cache holds, and forms huge pages if it has free ones. A program that asks for the
 // resident pages does more or less work, and even one more allocation moves a garbage collection.
 //
 // So in a sealed run all pages look resident, and there are no huge pages. Scans for written or copied pages go to the
@@ -36,8 +36,8 @@ type scanRegion struct{ Start, End, Categories uint64 }
 // setMemoryMerge is the option PR_SET_MEMORY_MERGE of prctl.
 const setMemoryMerge = 67
 
-// disablePageMerging turns transparent huge pages and samepage merging (KSM) off for the program and its descendants. With
-// either, the host decides which pages are private and which map the zero page.
+// disablePageMerging turns transparent huge pages and samepage merging (KSM) off for the program and its descendants.
+// With either, the host decides which pages are private and which map the zero page.
 func (m *image) disablePageMerging() error {
 	_, _ = m.in.call(syscall.SYS_PRCTL, setMemoryMerge, 0, 0, 0, 0) // a kernel without the option has nothing to undo
 
@@ -62,6 +62,7 @@ func (t *thread) answerResidency() bool {
 	return true
 }
 
+// answerMincore answers mincore with a vector in which every page is resident.
 func (t *thread) answerMincore() {
 	const batch = 1 << 20 // pages; the length comes from the program, and may be absurd
 	to, pages := t.argument(2), (t.argument(1)+pageSize-1)/pageSize

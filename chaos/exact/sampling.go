@@ -13,13 +13,16 @@ import (
 // each intercepted call do not advance the clock. Later ones must, because a loop around runtime.Gosched reads the
 // clock nowhere else.
 const (
-	freeSamples  = 64
-	samplesLeft  = clockPage + 32 // address of the count of reads that will not advance the clock
+	// freeSamples is the number of such reads per intercepted call that take no virtual time.
+	freeSamples = 64
+	// samplesLeft is the address of the count of free reads that remain.
+	samplesLeft = clockPage + 32
+	// samplingCode is the address of the code that the patched reads call.
 	samplingCode = codePage + pageSize/2
 )
 
-// patchLatencySampling patches the clock reads in runtime.casgstatus to use code that does not advance the virtual clock for
-// the first freeSamples reads. It leaves them alone if their machine code is not as expected.
+// patchLatencySampling patches the clock reads in runtime.casgstatus to use code that does not advance the virtual
+// clock for the first freeSamples reads. It leaves them alone if their machine code is not as expected.
 func (p *process) patchLatencySampling() {
 	table := p.functions()
 	f, found := table.named("runtime.casgstatus")
@@ -27,6 +30,8 @@ func (p *process) patchLatencySampling() {
 	if !found || !reads {
 		return
 	}
+
+	// While free reads remain, this code returns the time as it is. After that, it jumps to nanotime1.
 	code := binary.LittleEndian.AppendUint64([]byte{0x48, 0xb8}, clockPage) // movabs rax, clockPage
 	code = append(code,
 		0xff, 0x48, samplesLeft-clockPage, // dec dword [rax+32]

@@ -13,7 +13,7 @@ import (
 // A sealed run (Options.Sealed) removes sources of nondeterminism that other runs only warn of. It does so by changing
 // what the system offers, so it suits only a program that is known to cope:
 //
-//	TCP                       delivers within the write call, and its timers are checked not to have fired (prompttcp.go)
+//	TCP                       delivers within the write call, and a timer that fires is reported (sealedtcp.go)
 //	pipes of child processes  do not block, since the kernel would wake a blocked thread while another one runs
 //	file locks                do not block either: flock is tried again after a virtual pause
 //	process IDs               getpid and getppid return a fixed number
@@ -36,30 +36,34 @@ var refusedCalls = []uint32{sysPerfEventOpen, syscall.SYS_GETRUSAGE, syscall.SYS
 // sealFilter returns a seccomp program that refuses refusedCalls, intercepts readlinkat, mincore and PAGEMAP_SCAN, and
 // ignores SO_KEEPALIVE, whose timer counts real time.
 func sealFilter() (p []byte) {
-	const nr, second, third, answer = 0, 16 + 8, 16 + 2*8, 0x50000 // SECCOMP_RET_ERRNO
+	const nr, secondArg, thirdArg, retErrno = 0, 16 + 8, 16 + 2*8, 0x50000 // SECCOMP_RET_ERRNO
 	add := func(code uint16, yes, no uint8, k uint32) {
 		p = binary.LittleEndian.AppendUint32(append(binary.LittleEndian.AppendUint16(p, code), yes, no), k)
 	}
+
 	add(bpfLoad, 0, 0, nr)
 	for _, call := range refusedCalls {
 		add(bpfJumpIfEqual, 0, 1, call)
-		add(bpfReturn, 0, 0, answer|uint32(syscall.ENOSYS))
+		add(bpfReturn, 0, 0, retErrno|uint32(syscall.ENOSYS))
 	}
 	for _, call := range []uint32{syscall.SYS_READLINKAT, syscall.SYS_MINCORE} {
 		add(bpfJumpIfEqual, 0, 1, call)
 		add(bpfReturn, 0, 0, retTrace)
 	}
+
 	add(bpfJumpIfEqual, 0, 4, syscall.SYS_IOCTL)
-	add(bpfLoad, 0, 0, second)
+	add(bpfLoad, 0, 0, secondArg)
 	add(bpfJumpIfEqual, 0, 1, pagemapScan)
 	add(bpfReturn, 0, 0, retTrace)
 	add(bpfReturn, 0, 0, retAllow)
+
+	// With errno 0, setsockopt succeeds without being executed.
 	add(bpfJumpIfEqual, 0, 5, syscall.SYS_SETSOCKOPT)
-	add(bpfLoad, 0, 0, second)
+	add(bpfLoad, 0, 0, secondArg)
 	add(bpfJumpIfEqual, 0, 3, syscall.SOL_SOCKET)
-	add(bpfLoad, 0, 0, third)
+	add(bpfLoad, 0, 0, thirdArg)
 	add(bpfJumpIfEqual, 0, 1, syscall.SO_KEEPALIVE)
-	add(bpfReturn, 0, 0, answer)
+	add(bpfReturn, 0, 0, retErrno)
 	add(bpfReturn, 0, 0, retAllow)
 	return p
 }
@@ -70,11 +74,14 @@ func (ld *loader) seal(m *image) (err error) {
 	if !ld.network.private {
 		return fmt.Errorf("the system does not permit %s: %w", lackOfNetwork, syscall.EPERM)
 	}
+
+	// pollInTracer will copy descriptors of the program. If the system forbids that, the run fails here.
 	input, err := takeDescriptor(m.in.id, 0)
 	if err != nil {
 		return err
 	}
 	_ = syscall.Close(input)
+
 	if ld.network.tcp, err = watchTCP(m.in.id); err != nil {
 		return err
 	}
@@ -125,8 +132,8 @@ func hiddenWhenSealed(name string) bool {
 	return changesByItself(name) || name == "/proc/self/mountinfo"
 }
 
-// redirectSelfKill redirects a kill system call to the caller's real process if it names the fake process ID that getpid
-// returns in a sealed run.
+// redirectSelfKill redirects a kill system call to the caller's real process if it names the fake process ID that
+// getpid returns in a sealed run.
 func (t *thread) redirectSelfKill() {
 	if t.call() == syscall.SYS_KILL && t.argument(0) == unusedPID {
 		t.regs.Rdi, t.regsDirty = uint64(t.proc.id), true

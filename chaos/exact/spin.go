@@ -23,8 +23,10 @@ const (
 	timerTimeout = time.Second
 	// countTimeout is the timeout of a loop that counts in memory. It may end by itself, as one that drains a channel.
 	countTimeout = 250 * time.Millisecond
-	nearTimer    = 10 * time.Second // in virtual time
-	loopSteps    = 400              // the longest spin loop detected, in instructions
+	// nearTimer is the virtual time within which a timer counts as near.
+	nearTimer = 10 * time.Second
+	// loopSteps is the length of the longest spin loop that is detected, in instructions.
+	loopSteps = 400
 )
 
 const warnComputed = "a goroutine computed for long while others may have waited for it"
@@ -41,45 +43,58 @@ type spinDetector struct {
 	sysmon   *sysmonDriver
 	stepper  *stepper
 
-	thread         *thread
-	firstStopCPU   time.Duration // the thread's CPU time at the watchdog's first stop, or 0
-	inexact        bool          // a thread has timed out, so the run is no longer exact
-	loop           uint64        // fingerprint of the last spin loop found
-	preemptions    int           // number of preemptions of that loop
-	reader         *thread       // a thread that only reads the clock
-	readerStartCPU time.Duration // the reader's CPU time when it began to do so
-	readerLastCPU  time.Duration // the reader's CPU time at the last check
+	// thread is the thread that the watchdog last stopped in a computation.
+	thread *thread
+	// firstStopCPU is that thread's CPU time at the watchdog's first stop in the computation, or 0.
+	firstStopCPU time.Duration
+	// inexact is set once a thread has timed out. The run is then no longer exact, and later timeouts are short.
+	inexact bool
+	// loop is the fingerprint of the last spin loop found.
+	loop uint64
+	// preemptions counts the preemptions of that loop.
+	preemptions int
+	// reader is a thread that reads the clock but makes no other system call, or nil.
+	reader *thread
+	// readerStartCPU is the reader's CPU time when it became the reader.
+	readerStartCPU time.Duration
+	// readerLastCPU is the reader's CPU time at the last check.
+	readerLastCPU time.Duration
 	// checks counts the checks for a spin loop since one was last found. Checks are costly, so the watchdog makes them
 	// less often as this grows.
 	checks atomic.Int32
-	laps   laps
+	// laps is the state of the counting of flag loops (laps.go).
+	laps laps
 }
 
-// reset resets spin detection after a thread has made a system call.
+// reset ends the timing of a computation, after a thread has made a system call.
 func (s *spinDetector) reset() {
-	s.firstStopCPU, s.reader = 0, nil
+	s.firstStopCPU = 0
+	s.reader = nil
 }
 
-// handleClockReads handles a thread that was stopped for reading the clock repeatedly without making a system call. If such a
-// thread computes between reads, virtual time advances very slowly. So once it has used spinTimeout of CPU time, reads
-// advances the clock by the CPU time used, and raises a warning. It does nothing in a sealed run.
+// handleClockReads handles a thread that was stopped for reading the clock repeatedly without making a system call. If
+// such a thread computes between reads, virtual time advances very slowly. So once it has used spinTimeout of CPU time,
+// handleClockReads advances the clock by the CPU time used, and raises a warning. It does nothing in a sealed run.
 func (s *spinDetector) handleClockReads(t *thread) {
 	if s.mode.sealed {
 		return
 	}
+
 	spent := t.cpuTime()
 	switch {
 	case s.reader != t:
-		s.reader, s.readerStartCPU = t, spent
+		s.reader = t
+		s.readerStartCPU = spent
 	case spent-s.readerStartCPU >= spinTimeout:
 		s.warnings.add(warnComputed)
 		s.clock.advance(uint64(spent - s.readerLastCPU))
 	}
-	s.firstStopCPU, s.readerLastCPU = 0, spent
+	s.firstStopCPU = 0
+	s.readerLastCPU = spent
 }
 
-// handleComputing handles a thread that the watchdog has stopped outside any system call. It preempts the thread if it is in a
-// spin loop or has computed for too long, and otherwise lets it continue.
+// handleComputing handles a thread that the watchdog has stopped outside any system call. It preempts the thread if it
+// is in a spin loop or has computed for too long, and otherwise lets it continue.
 func (s *spinDetector) handleComputing(t *thread) {
 	s.checks.Add(1)
 	spent := t.cpuTime()
@@ -87,12 +102,14 @@ func (s *spinDetector) handleComputing(t *thread) {
 		s.thread = t
 		s.firstStopCPU = max(spent, 1)
 	}
-	loop, circles, stopped := s.findSpinLoop(t, spent-s.firstStopCPU)
+
+	loop, spins, ok := s.findSpinLoop(t, spent-s.firstStopCPU)
 	switch {
-	case !stopped: // it has made a call or ended
-	case circles:
+	case !ok: // it has made a call or ended
+	case spins:
 		if loop != s.loop {
-			s.loop, s.preemptions = loop, 0
+			s.loop = loop
+			s.preemptions = 0
 		}
 		s.firstStopCPU = 0
 		s.checks.Store(0)
@@ -102,7 +119,9 @@ func (s *spinDetector) handleComputing(t *thread) {
 		if s.inexact { // the clock follows CPU time from now on
 			s.clock.advance(uint64(spent - s.firstStopCPU))
 		}
-		s.firstStopCPU, s.inexact, s.preemptions = spent, true, 0
+		s.firstStopCPU = spent
+		s.inexact = true
+		s.preemptions = 0
 		s.checks.Store(0)
 		s.preempt(t)
 	}
@@ -110,11 +129,11 @@ func (s *spinDetector) handleComputing(t *thread) {
 
 // timedOut reports whether a thread has computed for so long that it must be preempted.
 func (s *spinDetector) timedOut(computed time.Duration) bool {
-	computed, awaited := s.discountLaps(computed)
+	computed, awaitTrap := s.discountLaps(computed)
 	switch {
 	case s.inexact:
 		return computed >= timeSlice
-	case awaited:
+	case awaitTrap:
 		return false
 	case computed >= timerTimeout && !s.mode.calm && slices.ContainsFunc(s.procs.all, s.hasNearTimer):
 		return true
@@ -141,6 +160,8 @@ func (p *process) nextTimer() uint64 {
 	if !found {
 		return next
 	}
+
+	// The lowest global address that the function loads is that of allp. The slice's length follows its pointer.
 	var allp uint64
 	for in := range f.instructions() {
 		switch {
@@ -167,20 +188,27 @@ func (s *spinDetector) preempt(t *thread) {
 	s.sysmon.preempt(t)
 }
 
-// findSpinLoop single-steps the thread for up to loopSteps instructions to detect a spin loop. found is set if its registers
-// and stack return to their values before the first step. The thread is then left at an instruction of the loop that is
-// the same in every run, and loop identifies the loop. stopped is false if stepping was cut short by another event,
-// such as a system call or a kill. computed is the CPU time for which the thread has made no system call.
-func (s *spinDetector) findSpinLoop(t *thread, computed time.Duration) (loop uint64, found, stopped bool) {
+// findSpinLoop single-steps the thread for up to loopSteps instructions to detect a spin loop. found is set if its
+// registers and stack return to their values before the first step. The thread is then left at an instruction of the
+// loop that is the same in every run, and loop identifies the loop. ok is false if stepping was cut short by
+// another event, such as a system call or a kill. computed is the CPU time for which the thread has made no system
+// call.
+func (s *spinDetector) findSpinLoop(t *thread, computed time.Duration) (loop uint64, found, ok bool) {
 	laps := s.clock.laps()
 	moved := laps != s.laps.seen && laps != firstBatch
-	if s.laps.seen = laps; moved && !s.inexact { // probably a counted loop; if not, the next check finds it
+	s.laps.seen = laps
+	if moved && !s.inexact { // probably a counted loop; if not, the next check finds it
 		return 0, false, true
 	}
+
+	// A loop that changes the lap counter is left to that counter.
 	code, states, found, ok := s.stepper.recordLoop(t)
-	if !found || s.clock.laps() != laps && !s.inexact { // the loop's counter decides
+	if !found || (s.clock.laps() != laps && !s.inexact) {
 		return 0, false, ok
 	}
+
+	// Registers and stack repeat. If other memory changes, the loop may still end by itself, so it gets countTimeout
+	// first.
 	at := loopStart(code, states)
 	changes, ok := s.stepper.lapChangesMemory(t, len(states))
 	if changes {
@@ -189,12 +217,13 @@ func (s *spinDetector) findSpinLoop(t *thread, computed time.Duration) (loop uin
 		}
 		s.warnings.add(warnComputed)
 	}
+
 	ok = ok && s.stepper.stepN(t, at)
 	return states[at], ok, ok
 }
 
-// recordLoop single-steps the thread until it repeats its current state, or for loopSteps. It returns the address and the
-// fingerprint of each step. ok is false if another event occurred.
+// recordLoop single-steps the thread until it repeats its current state, or for loopSteps. It returns the address and
+// the fingerprint of each step. repeats is set in the first case. ok is false if another event occurred.
 func (st *stepper) recordLoop(t *thread) (code, states []uint64, repeats, ok bool) {
 	states, code, stack := []uint64{fingerprint(&t.regs)}, []uint64{t.regs.Rip}, t.stackTop()
 	for len(states) <= loopSteps && t.mayStep() {
@@ -210,7 +239,8 @@ func (st *stepper) recordLoop(t *thread) (code, states []uint64, repeats, ok boo
 	return code, states, false, true
 }
 
-// lapChangesMemory steps once through a loop, and reports whether that changes memory. ok is false if another event occurred.
+// lapChangesMemory steps once through a loop, and reports whether that changes memory. ok is false if another event
+// occurred.
 func (st *stepper) lapChangesMemory(t *thread, steps int) (changes, ok bool) {
 	before := map[uint64]uint64{} // by aligned address, so that no two overlap
 	for ; steps > 0 && t.mayStep(); steps-- {
@@ -223,6 +253,7 @@ func (st *stepper) lapChangesMemory(t *thread, steps int) (changes, ok bool) {
 			return false, false
 		}
 	}
+
 	for at, word := range before {
 		changes = changes || t.proc.word(at) != word
 	}
@@ -243,7 +274,8 @@ func (p *process) instructionAt(at uint64) instruction {
 	var d decoder
 	_ = readMemory(p.id, at, d.code[:]) // a partial read at the end of a mapping is fine
 	in := d.decode()
-	in.at, in.next = at, at+uint64(d.read)
+	in.at = at
+	in.next = at + uint64(d.read)
 	return in
 }
 
@@ -270,8 +302,8 @@ func loopStart(code, states []uint64) int {
 // fingerprint returns a hash of a thread's registers.
 func fingerprint(r *syscall.PtraceRegs) uint64 {
 	sum := uint64(0)
-	for _, word := range []uint64{r.Rip, r.Rsp, r.Rbp, r.Rax, r.Rbx, r.Rcx, r.Rdx, r.Rsi, r.Rdi, r.R8, r.R9, r.R10, r.R11, r.R12, r.R13, r.R14, r.R15,
-		r.Eflags} {
+	for _, word := range []uint64{r.Rip, r.Rsp, r.Rbp, r.Rax, r.Rbx, r.Rcx, r.Rdx, r.Rsi, r.Rdi,
+		r.R8, r.R9, r.R10, r.R11, r.R12, r.R13, r.R14, r.R15, r.Eflags} {
 		sum = mix(sum ^ word + 0x9e3779b97f4a7c15)
 	}
 	return sum

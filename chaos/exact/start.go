@@ -15,8 +15,10 @@ import (
 type Run struct {
 	cmd       *exec.Cmd
 	scheduler *scheduler
-	ended     chan struct{}
-	calm      bool
+	// ended is closed when the tracing goroutine has finished.
+	ended chan struct{}
+	// calm is Options.Calm.
+	calm bool
 }
 
 // Start starts cmd, like cmd.Start, under a deterministic scheduler. All randomness is derived from o.Seed.
@@ -28,19 +30,23 @@ func Start(cmd *exec.Cmd, o Options) (*Run, error) {
 	if o.Light && o.Observer != nil {
 		return nil, errors.New("a light run cannot have an Observer")
 	}
+
 	c, err := newClock(o.PrivateNetwork && namespaces()&syscall.CLONE_NEWUSER != 0)
 	if err != nil {
 		return nil, err
 	}
+
 	r := &Run{cmd: cmd, scheduler: newScheduler(c, o), ended: make(chan struct{}), calm: o.Calm}
 	started := make(chan error)
 	go func() {
-		runtime.LockOSThread() // only this thread may trace the program; it exits with the goroutine, which kills any remaining tracees
+		// Only this thread may trace the program. It exits with the goroutine, which kills any remaining tracees.
+		runtime.LockOSThread()
 		err := r.start()
 		started <- err
 		if err == nil {
 			r.trace()
 		}
+
 		if root := r.scheduler.procs.root; root != nil {
 			root.dropFunctions()
 		}
@@ -48,6 +54,7 @@ func Start(cmd *exec.Cmd, o Options) (*Run, error) {
 		c.close()
 		close(r.ended)
 	}()
+
 	if err := <-started; err != nil {
 		<-r.ended
 		if cmd.Process != nil {
@@ -59,11 +66,13 @@ func Start(cmd *exec.Cmd, o Options) (*Run, error) {
 	return r, nil
 }
 
+// start starts the program under ptrace, and prepares it while it is stopped before its first instruction.
 func (r *Run) start() error {
 	disableStopSignals()
-	back, fixed := fixAddresses()
+	restore, fixed := fixAddresses()
 	r.scheduler.mode.placesMappings = !fixed
-	defer back()
+	defer restore()
+
 	if r.cmd.SysProcAttr == nil {
 		r.cmd.SysProcAttr = new(syscall.SysProcAttr)
 	}
@@ -73,6 +82,8 @@ func (r *Run) start() error {
 	} else if err != nil {
 		return err
 	}
+
+	// A traced process stops with SIGTRAP after its exec.
 	id := r.cmd.Process.Pid
 	if _, status, err := waitForStop(oneThread, id, 0); err != nil || status != int(syscall.SIGTRAP) {
 		return fmt.Errorf("wait for the program to begin: status %x: %w", status, err)
@@ -80,39 +91,48 @@ func (r *Run) start() error {
 	if err := syscall.PtraceSetOptions(id, ptraceOptions); err != nil {
 		return fmt.Errorf("trace the program (ptrace): %w", err)
 	}
+
 	p := &process{id: id}
 	first := &thread{id: id, proc: p}
 	p.add(first)
-	r.scheduler.procs.root, r.scheduler.procs.all, r.scheduler.queue.current = p, []*process{p}, first
-	r.scheduler.external.input, r.scheduler.external.inherited = p.descriptor(0), p.openFiles()
+	r.scheduler.procs.root = p
+	r.scheduler.procs.all = []*process{p}
+	r.scheduler.queue.current = first
+	r.scheduler.external.input = p.descriptor(0)
+	r.scheduler.external.inherited = p.openFiles()
 	return r.scheduler.loader.prepare(p)
 }
 
+// trace runs the scheduler's loop until the program exits. A traced run also gets a watchdog.
 func (r *Run) trace() {
 	if r.scheduler.mode.untraced {
 		r.scheduler.lightLoop()
 		return
 	}
+
 	quit, done := make(chan struct{}), make(chan struct{})
-	w := &watchdog{progress: r.scheduler.progress, looks: &r.scheduler.spins.checks,
+	w := &watchdog{progress: r.scheduler.progress, spinChecks: &r.scheduler.spins.checks,
 		stdio: r.scheduler.procs.root.stdio(), interval: watchInterval, threshold: minCheckCPU}
 	if r.calm {
-		w.interval, w.threshold = maxCheckCPU/4, maxCheckCPU
+		w.interval = maxCheckCPU / 4
+		w.threshold = maxCheckCPU
 	}
-	if r.scheduler.mode.sealed { // it only looks for blocked threads, and whether the program was killed
-		w.interval, w.threshold = maxCheckCPU/4, time.Second
+	if r.scheduler.mode.sealed { // the watchdog only looks for blocked threads, and for a killed program
+		w.interval = maxCheckCPU / 4
+		w.threshold = time.Second
 	}
+
 	go func() { w.watch(quit); close(done) }()
 	r.scheduler.loop()
 	close(quit)
 	<-done
 }
 
-// fixAddresses disables address randomisation for this thread's children, until back is called. That is not permitted
-// everywhere: Docker's default profile forbids it.
-func fixAddresses() (back func(), fixed bool) {
-	const ask, noRandomize = 0xffffffff, 0x40000
-	before, _, e := syscall.RawSyscall(syscall.SYS_PERSONALITY, ask, 0, 0)
+// fixAddresses disables address randomisation for this thread's children, until restore is called. That is not
+// permitted everywhere: Docker's default profile forbids it.
+func fixAddresses() (restore func(), fixed bool) {
+	const query, noRandomize = 0xffffffff, 0x40000
+	before, _, e := syscall.RawSyscall(syscall.SYS_PERSONALITY, query, 0, 0)
 	if e != 0 {
 		return func() {}, false
 	}

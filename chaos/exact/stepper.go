@@ -13,7 +13,7 @@ type stepper struct {
 	lifecycle *lifecycle
 	patcher   *patcher
 
-	// dispatch is scheduler.stopped. It handles a stop that interrupts a step, such as a signal or a system call.
+	// dispatch is scheduler.handleStop. It handles a stop that interrupts a step, such as a signal or a system call.
 	dispatch func(t *thread, status int)
 }
 
@@ -25,9 +25,12 @@ func (st *stepper) step(t *thread) bool {
 		st.lifecycle.threadExited(t)
 		return false
 	}
-	if status == int(syscall.SIGSTOP) && t.stopRequested.Swap(false) { // the watchdog was late, and must not decide anything
+
+	// A late stop by the watchdog must not decide anything, so the step is repeated.
+	if status == int(syscall.SIGSTOP) && t.stopRequested.Swap(false) {
 		return st.step(t)
 	}
+	// The instruction was in protected code, and has yet to run.
 	if st.patcher.handleFault(t, status) {
 		return st.stepOver(t)
 	}
@@ -35,8 +38,11 @@ func (st *stepper) step(t *thread) bool {
 		st.dispatch(t, status)
 		return false
 	}
+
+	// A step and a breakpoint both end in SIGTRAP. Only the address tells that the instruction was a switch point's
+	// breakpoint.
 	_ = syscall.PtraceGetRegs(t.id, &t.regs)
-	if t.proc.trapsSwitch && slices.Contains(t.proc.switches.at[:], t.regs.Rip-1) { // the instruction was a breakpoint
+	if t.proc.trapsSwitch && slices.Contains(t.proc.switches.at[:], t.regs.Rip-1) {
 		st.dispatch(t, status)
 		return false
 	}
@@ -65,7 +71,8 @@ func (st *stepper) stepOverLine(t *thread, s *breakpoint) bool {
 	_ = poke(t.id, s.at, []byte{s.code})
 	ok := st.stepOver(t)
 	s.left--
-	if s.removed = s.left == 0; !s.removed {
+	s.removed = s.left == 0
+	if !s.removed {
 		_ = poke(t.id, s.at, []byte{int3})
 	} else if !s.head { // mocking libraries patch a jump into a function's head
 		t.proc.breakpoints.removed = append(t.proc.breakpoints.removed, s)
@@ -85,8 +92,8 @@ func (st *stepper) stepN(t *thread, steps int) bool {
 	return true
 }
 
-// stepOutOfSystemStack single-steps a thread to the end of runtime.systemstack, where it is back on its goroutine's stack. It
-// returns false if another event interrupts that.
+// stepOutOfSystemStack single-steps a thread to the end of runtime.systemstack, where it is back on its goroutine's
+// stack. It returns false if another event interrupts that.
 func (st *stepper) stepOutOfSystemStack(t *thread) bool {
 	const most = 20 // maximum number of single steps
 	ok := st.stepOver(t)

@@ -132,7 +132,7 @@ func polls() {
 	fmt.Println(time.Since(began).Round(time.Hour))
 }
 
-// dozes has a goroutine wait in a call of its own just after all had slept, so that Go's monitor slept too and is being
+// dozes has a goroutine wait in a call of its own just after all had slept, so that Go's sysmon slept too and is being
 // woken.
 func dozes() {
 	poll, err := syscall.EpollCreate1(0)
@@ -143,7 +143,7 @@ func dozes() {
 		time.Sleep(50 * time.Millisecond)
 		read := make(chan int)
 		go func() {
-			runtime.Gosched() // its time begins anew, and so does that of calls: the monitor has to look twice
+			runtime.Gosched() // its time begins anew, and so does that of calls: sysmon has to look twice
 			_ = syscall.Close(-1)
 			n, _ := syscall.EpollWait(poll, make([]syscall.EpollEvent, 1), -1)
 			_, _ = syscall.Read(pipe[0], make([]byte, 1))

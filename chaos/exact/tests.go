@@ -26,18 +26,30 @@ type testSeeder struct {
 	laps     *laps
 	queue    *runQueue
 
-	wanted    bool
-	current   string         // the latest top-level test to begin
-	runs      map[string]int // how often each test has begun, for -test.count
-	seed      uint64         // the seed of the current test
-	begun     int            // number of tests that have begun
-	threads   uint64         // threads that have run since the current test began
-	cheaprand uint64         // offset of cheaprand in the runtime's struct m; 0 if unknown
-	verified  bool           // a struct m was seen to have the expected layout
+	// wanted is Options.Tests.
+	wanted bool
+	// current is the name of the top-level test that began last. It is empty before the first test, and from the leak
+	// check on.
+	current string
+	// runs counts how often each test has begun, for -test.count.
+	runs map[string]int
+	// seed is the seed of the current test.
+	seed uint64
+	// begun is the number of tests that have begun.
+	begun int
+	// threads is the number of threads that have run since the current test began.
+	threads uint64
+	// cheaprand is the offset of the field cheaprand in the runtime's struct m, or 0 if it is unknown.
+	cheaprand uint64
+	// verified is set once a struct m was seen to have the expected layout.
+	verified bool
 
-	startCalls  int64  // progress.calls when the current test began
-	startTime   uint64 // the virtual time when the current test began
-	stuckChecks int    // number of leak checks since the current test began
+	// startCalls is the value of progress.calls when the current test began.
+	startCalls int64
+	// startTime is the virtual time at which the current test began.
+	startTime uint64
+	// stuckChecks counts the calls of hangDetector.checkStuck that have inspected the current test.
+	stuckChecks int
 }
 
 func hashOf(text string) uint64 {
@@ -52,13 +64,17 @@ func (ts *testSeeder) prepareTests(p *process) {
 	if table == nil {
 		return
 	}
-	site, starts := table.callSite("testing.(*T).Run", "runtime.newproc")
-	runner, runs := table.named("testing.tRunner")
-	if !starts || !runs {
+	site, hasSite := table.callSite("testing.(*T).Run", "runtime.newproc")
+	runner, hasRunner := table.named("testing.tRunner")
+	if !hasSite || !hasRunner {
 		return
 	}
-	ts.runs, ts.cheaprand = map[string]int{}, table.cheaprandOffset()
+
+	ts.runs = map[string]int{}
+	ts.cheaprand = table.cheaprandOffset()
 	p.patchLatencySampling()
+
+	// Only testing.runTests starts top-level tests. The new goroutine begins in tRunner, where awaitIdle stops it.
 	p.hookOnce(site.at, func(t *thread) {
 		if !strings.HasPrefix(table.nameAt(p.word(t.regs.Rbp+8)), "testing.runTests.") {
 			return // a subtest
@@ -78,6 +94,7 @@ func (ts *testSeeder) awaitIdle(t *thread) {
 		ts.beginTest(name[strings.LastIndexByte(name, '.')+1:])
 		ts.journal.event(t, "begins "+ts.current, ts.runs[ts.current])
 	}
+
 	for _, other := range slices.Clone(ts.queue.waiting) {
 		if other.held {
 			ts.queue.timeOut(other)
@@ -86,17 +103,24 @@ func (ts *testSeeder) awaitIdle(t *thread) {
 	ts.queue.wait((ts.clock.now()/step + 2) * step)
 }
 
+// beginTest derives the seed of the named test, and resets the state that earlier tests have left in the other parts.
 func (ts *testSeeder) beginTest(name string) {
 	ts.runs[name]++
-	ts.current, ts.seed, ts.threads = name, mix(mix(ts.mode.seed)+hashOf(name)+uint64(ts.runs[name])), 0
+	ts.current = name
+	ts.seed = mix(mix(ts.mode.seed) + hashOf(name) + uint64(ts.runs[name]))
+	ts.threads = 0
 	ts.begun++
-	ts.startCalls, ts.startTime, ts.stuckChecks = ts.progress.calls, ts.clock.now(), 0
+	ts.startCalls = ts.progress.calls
+	ts.startTime = ts.clock.now()
+	ts.stuckChecks = 0
+
 	ts.clock.seedRandom(ts.seed)
 	ts.clock.resetAtCall()
 	ts.queue.accountDelays()
 	ts.orders.restart(ts.seed)
 	ts.procs.root.resetBreakpoints()
-	ts.laps.turns, ts.laps.spent = 0, 0
+	ts.laps.turns = 0
+	ts.laps.spent = 0
 }
 
 // reseed seeds the runtime's random generators of a thread that runs for the first time in the current test. The seed
@@ -105,7 +129,8 @@ func (ts *testSeeder) beginTest(name string) {
 func (ts *testSeeder) reseed(t *thread) {
 	if t.lastTest != ts.begun && t.proc == ts.procs.root && t != t.proc.sysmon.thread {
 		ts.threads++
-		t.lastTest, t.pendingSeed = ts.begun, mix(ts.seed+ts.threads)
+		t.lastTest = ts.begun
+		t.pendingSeed = mix(ts.seed + ts.threads)
 	}
 	if t.pendingSeed != 0 && ts.seedThread(t, t.pendingSeed) { // a new thread has no m at first
 		t.pendingSeed = 0
@@ -135,7 +160,10 @@ func (fs *functions) cheaprandOffset() (offset uint64) {
 
 // The layout of m.chacha8, which precedes m.cheaprand: a buffer and a key, then the position, the buffer's length and a
 // counter, of four bytes each.
-const chachaWords, chachaSize = 32 + 4, 8*chachaWords + 16
+const (
+	chachaWords = 32 + 4             // 64-bit words of the buffer and the key
+	chachaSize  = 8*chachaWords + 16 // bytes of the whole field
+)
 
 // seedThread sets the random generators of a thread's m. They decide select, map order, math/rand and work stealing.
 // It reports whether the thread has an m. If the layout is not the expected one, it changes nothing.
@@ -145,11 +173,15 @@ func (ts *testSeeder) seedThread(t *thread, seed uint64) bool {
 	if g == 0 || ts.cheaprand == 0 {
 		return g != 0
 	}
+
+	// The offset comes from decoded code, so the buffer's length is checked before anything is overwritten.
 	at := t.proc.word(g+gOffsetM) + ts.cheaprand - chachaSize
 	if length := t.proc.word(at+8*chachaWords) >> 32; length != full && length != short {
 		return true
 	}
 	ts.verified = true
+
+	// The new state is a full buffer and a key, position 0 with the full length, a zero counter, and cheaprand.
 	source, state := rand.NewPCG(seed, mix(seed)), make([]byte, 0, chachaSize+8)
 	for range chachaWords {
 		state = binary.LittleEndian.AppendUint64(state, source.Uint64())

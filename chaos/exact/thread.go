@@ -11,40 +11,69 @@ import (
 	"time"
 )
 
-// thread is a thread of the program. It is stopped unless it is the scheduler's holder or is blocked in a system call.
+// thread is a thread of the program. It is stopped unless it is runQueue.current or is blocked in a system call. Its
+// times are virtual, in nanoseconds since 1970.
 type thread struct {
-	id             int
-	number         int // in order of creation
-	proc           *process
-	regs           syscall.PtraceRegs // at its last stop
-	regsDirty      bool               // regs must be written back before it resumes
-	signal         int                // delivered when it resumes
-	stopAtReturn   bool               // stop the thread again when its system call returns
-	onReturn       func()             // called when that system call returns
-	onRepeat       func()             // called when the thread re-enters a call; see repeat
-	onSchedule     func()             // called when the thread is next scheduled
-	scheduledAt    uint64             // when it was scheduled, in virtual time
-	deadline       uint64             // its deadline in virtual time; 0 for none
-	futex          uint64             // the address that it waits at
-	polling        bool               // it waits for descriptors
-	polledAt       uint64             // scheduler.moves at its last poll
-	held           bool               // it is delayed on purpose; see scheduler.hold
-	briefHold      bool               // its delay ends as soon as no other thread can run
-	heldAt         *breakpoint        // the breakpoint that delayed it, to skip when it resumes
-	exiting        bool               // it has called exit
-	clearTID       uint64             // at the thread's exit, the kernel zeroes this word and wakes its futex waiters
-	mayBlock       bool               // its current system call may block in the kernel
-	stopRequested  atomic.Bool        // the watchdog has stopped it
-	notificationID uint64             // ID of its pending seccomp notification, in a light run
+	// id is the kernel's thread ID, which differs between runs.
+	id int
+	// number is the thread's position in the order of creation, which is the same in every run.
+	number int
+	proc   *process
+	// regs holds the registers at the thread's last stop.
+	regs syscall.PtraceRegs
+	// regsDirty is set if regs must be written back before the thread resumes.
+	regsDirty bool
+	// signal is delivered when the thread resumes. 0 means none.
+	signal int
+	// stopAtReturn makes the thread stop again when its system call returns.
+	stopAtReturn bool
+	// onReturn, if not nil, is called at that stop.
+	onReturn func()
+	// onRepeat, if not nil, is called when the thread re-enters a system call; see the method repeat.
+	onRepeat func()
+	// onSchedule, if not nil, is called when the thread is next scheduled.
+	onSchedule func()
+	// scheduledAt is the time at which the thread's time slice began.
+	scheduledAt uint64
+	// deadline is the time at which the thread's wait times out. 0 means never.
+	deadline uint64
+	// futex is the address of the futex on which the thread waits, or 0.
+	futex uint64
+	// polling is set while the thread waits for descriptors.
+	polling bool
+	// polledAt is the value of progress.resumes at the thread's last poll.
+	polledAt uint64
+	// held is set while the seed delays the thread; see explorer.hold.
+	held bool
+	// briefHold is set if that delay ends as soon as no other thread can run.
+	briefHold bool
+	// heldAt is the line breakpoint that delayed the thread, or nil. The thread passes it when it resumes.
+	heldAt *breakpoint
+	// exiting is set once the thread has called exit.
+	exiting bool
+	// clearTID is the address of the word that the kernel zeroes at the thread's exit, waking its futex waiters, or 0.
+	clearTID uint64
+	// mayBlock is set if the thread's current system call may block in the kernel.
+	mayBlock bool
+	// stopRequested is set from the watchdog's SIGSTOP until the tracer sees the stop.
+	stopRequested atomic.Bool
+	// notificationID identifies the thread's unanswered seccomp notification in a light run. 0 means none.
+	notificationID uint64
 
-	repeatSP   uint64 // its stack pointer at the call that repeat restarts
-	realTime   bool   // it is blocked in a call that ends by the real clock
-	rank       uint64 // its goroutine's priority while delayed (ranks.go), or 0
-	awaitsTest bool   // it waits for others to go idle before a test begins
-	lastTest   int    // tests.begun when it last ran
-	// pendingSeed yet to be written to its runtime generators, or 0
+	// repeatSP is the stack pointer at the call that repeat restarts. It tells that call from one in a signal handler.
+	repeatSP uint64
+	// realTime is set if the call in which the thread last blocked ends by the real clock.
+	realTime bool
+	// rank is the priority of the thread's goroutine while it is held (ranks.go), or 0.
+	rank uint64
+	// awaitsTest is set while the thread waits for the others to become idle before it begins a test.
+	awaitsTest bool
+	// lastTest is the value of testSeeder.begun when the thread last ran.
+	lastTest int
+	// pendingSeed has yet to be written to the runtime's random generators of this thread. 0 means none.
 	pendingSeed uint64
-	selectSets  []byte // the descriptor sets of its select call
+	// selectSets is a copy of the three descriptor sets of the thread's select call.
+	selectSets []byte
 }
 
 // call and argument return the system call that a stopped thread is about to make, and its arguments.
@@ -62,14 +91,15 @@ func (t *thread) answer(value int64) {
 
 func (t *thread) fail(e syscall.Errno) { t.answer(-int64(e)) }
 
-// repeat makes the thread repeat its system call with the registers in before. The callback (again) runs when the
+// repeat makes the thread repeat its system call with the registers in before. onRepeat, if not nil, runs when the
 // thread stops at the repeated call.
-func (t *thread) repeat(before syscall.PtraceRegs, again func()) {
+func (t *thread) repeat(before syscall.PtraceRegs, onRepeat func()) {
 	const length = 2 // size of the syscall instruction, in bytes
 	t.regs = before
 	t.regs.Rip -= length
 	t.regs.Rax, t.regs.Orig_rax, t.regsDirty = before.Orig_rax, ^uint64(0), true
-	t.onRepeat, t.repeatSP = again, before.Rsp
+	t.onRepeat = onRepeat
+	t.repeatSP = before.Rsp
 }
 
 // resume continues the thread. If it was killed, the next wait for it detects that.
@@ -113,10 +143,12 @@ func (t *thread) isBlocked() bool {
 	if !ok {
 		return false
 	}
+
 	call, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/syscall", t.proc.id, t.id)) // empty if it has exited
 	if bytes.HasPrefix(call, []byte("running")) {
 		return false
 	}
+
 	again, ok := t.interruptible()
 	return ok && again == switches
 }

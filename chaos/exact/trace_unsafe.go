@@ -7,6 +7,8 @@ import (
 	"unsafe"
 )
 
+// This file wraps the tracer's own system calls that take raw pointers, and that package syscall does not offer.
+
 // System call numbers that package syscall lacks.
 const (
 	sysProcessVMReadv  = 310
@@ -17,9 +19,9 @@ const (
 
 // Arguments for waitid. They select only the stops of threads that the calling thread traces.
 const (
-	anyThread, oneThread = 0, 1
-	withoutWaiting       = 1
-	wantStops            = 2 | 0x40000000 | 0x20000000 // WSTOPPED, __WALL, __WNOTHREAD
+	oneThread      = 1                           // P_PID
+	withoutWaiting = 1                           // WNOHANG
+	wantStops      = 2 | 0x40000000 | 0x20000000 // WSTOPPED, __WALL, __WNOTHREAD
 )
 
 // waitForStop waits for the next stop of a traced thread, and returns its ID and status. The ID is 0 if flags include
@@ -27,7 +29,8 @@ const (
 func waitForStop(kind, id, flags int) (thread, status int, err error) {
 	var info [32]int32 // siginfo_t: the fifth word is the thread, the seventh its status
 	for {
-		_, _, e := syscall.Syscall6(syscall.SYS_WAITID, uintptr(kind), uintptr(id), uintptr(unsafe.Pointer(&info)), uintptr(wantStops|flags), 0, 0)
+		_, _, e := syscall.Syscall6(syscall.SYS_WAITID, uintptr(kind), uintptr(id), uintptr(unsafe.Pointer(&info)),
+			uintptr(wantStops|flags), 0, 0)
 		switch e {
 		case 0:
 			return int(info[4]), int(info[6]), nil
@@ -53,7 +56,8 @@ func copyMemory(call uintptr, pid int, at uint64, data []byte) bool {
 	}
 	here := syscall.Iovec{Base: &data[0], Len: uint64(len(data))} // a pointer, which moves with the stack
 	there := [2]uint64{at, uint64(len(data))}
-	n, _, _ := syscall.Syscall6(call, uintptr(pid), uintptr(unsafe.Pointer(&here)), 1, uintptr(unsafe.Pointer(&there)), 1, 0)
+	n, _, _ := syscall.Syscall6(call, uintptr(pid), uintptr(unsafe.Pointer(&here)), 1,
+		uintptr(unsafe.Pointer(&there)), 1, 0)
 	return int(n) == len(data)
 }
 
@@ -72,13 +76,14 @@ func sharedMemory(size int64) (fd int, err error) {
 	return int(n), nil
 }
 
-// disableStopSignals disables SIGCHLD for stops of traced threads. The tracer learns of them by waiting, and each signal would
-// needlessly wake another thread.
+// disableStopSignals disables SIGCHLD for stops of traced threads. The tracer learns of them by waiting, and each
+// signal would needlessly wake another thread.
 func disableStopSignals() {
 	const noChildStops, maskSize = 1, 8 // SA_NOCLDSTOP
 	var action [4]uint64                // struct sigaction of the kernel: handler, flags, restorer, mask
 	call := func(set, get *[4]uint64) syscall.Errno {
-		_, _, e := syscall.RawSyscall6(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGCHLD), uintptr(unsafe.Pointer(set)), uintptr(unsafe.Pointer(get)), maskSize, 0, 0)
+		_, _, e := syscall.RawSyscall6(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGCHLD),
+			uintptr(unsafe.Pointer(set)), uintptr(unsafe.Pointer(get)), maskSize, 0, 0)
 		return e
 	}
 	if call(nil, &action) == 0 && action[1]&noChildStops == 0 {

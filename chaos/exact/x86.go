@@ -12,20 +12,34 @@ import (
 // instruction is a decoded amd64 instruction. The decoder knows the lengths of the instructions that Go's compiler
 // emits; it is not meant for hand-written assembly.
 type instruction struct {
-	at, next uint64
-	opcode   int // 0x0fXX for the two-byte map
-	locked   bool
-	wide     bool  // its operands have 64 bits
-	memory   bool  // it has a memory operand
-	relative bool  // that operand is relative to the instruction pointer
-	offset   int64 // the operand's displacement, or the distance of a call or a jump
+	// at is the instruction's address.
+	at uint64
+	// next is the address of the following instruction.
+	next uint64
+	// opcode is 0x0fXX for an opcode of the two-byte map.
+	opcode int
+	// locked is set if the instruction has the LOCK prefix.
+	locked bool
+	// wide is set if its operands have 64 bits.
+	wide bool
+	// memory is set if it has a memory operand.
+	memory bool
+	// relative is set if the memory operand is relative to the instruction pointer.
+	relative bool
+	// offset is the memory operand's displacement, or the distance of a call or a jump, in bytes.
+	offset int64
 
-	base, index byte // the operand's registers, numbered from 1; 0 for none
-	scale       byte // the index is shifted by this many bits
+	// base is the memory operand's base register, numbered from 1, or 0 for none.
+	base byte
+	// index is the memory operand's index register, numbered in the same way.
+	index byte
+	// scale is the number of bits by which the index is shifted.
+	scale byte
 
-	// register and operand are the register numbers, from 0, in the reg and r/m fields of the ModRM byte. operand is
-	// meaningful only if there is no memory operand.
-	register, operand byte
+	// register is the register number, from 0, in the reg field of the ModRM byte.
+	register byte
+	// operand is the register number in its r/m field. It is meaningful only if there is no memory operand.
+	operand byte
 }
 
 // The operands of each opcode, 16 in a row: '.' none, 'm' ModRM, '1' an immediate byte, '4' an immediate word, 'b' and
@@ -62,8 +76,10 @@ func instructions(code []byte, at uint64) iter.Seq[instruction] {
 			var d decoder
 			copy(d.code[:], code[done:])
 			in := d.decode()
-			in.at, in.next = at+uint64(done), at+uint64(done+d.read)
-			if done += d.read; !yield(in) {
+			in.at = at + uint64(done)
+			in.next = at + uint64(done+d.read)
+			done += d.read
+			if !yield(in) {
 				return
 			}
 		}
@@ -72,7 +88,9 @@ func instructions(code []byte, at uint64) iter.Seq[instruction] {
 
 // decoder decodes one instruction.
 type decoder struct {
-	code [32]byte // padded with zeros
+	// code begins with the instruction, and is padded with zeros.
+	code [32]byte
+	// read is the number of bytes decoded.
 	read int
 	// high holds the register extension bits of a REX or VEX prefix: bit 0 extends the base register, bit 1 the index,
 	// and bit 2 the reg field of ModRM.
@@ -93,25 +111,31 @@ func (d *decoder) signed(size int) int64 {
 	return int64(int32(binary.LittleEndian.Uint32(d.code[d.read-4:])))
 }
 
+// decode reads the prefixes, the opcode, the ModRM byte and the immediate. It leaves in.at and in.next to the caller.
 func (d *decoder) decode() (in instruction) {
 	const lock, narrow, rex, rexWide, mostPrefixes = 0xf0, 0x66, 0x40, 0x48, 5
-	word := 4
+	immediateSize := 4
 	for oneByteOperands[d.code[d.read]] == 'p' && d.read < mostPrefixes {
 		prefix := d.byte()
-		in.locked, in.wide = in.locked || prefix == lock, prefix&0xf8 == rexWide
+		in.locked = in.locked || prefix == lock
+		in.wide = prefix&0xf8 == rexWide
 		if prefix&0xf0 == rex {
 			d.high = prefix
 		}
 		if prefix == narrow {
-			word = 2
+			immediateSize = 2
 		}
 	}
+
+	// In the opcodes 0xf6 and 0xf7, the reg field selects the operation. Only TEST, number 0, has an immediate.
 	operands := d.opcode(&in)
 	if strings.IndexByte("mbwt", operands) >= 0 {
 		if register := d.modRM(&in); operands == 't' && register == 0 {
 			operands = "bw"[in.opcode&1]
 		}
 	}
+
+	// Only the distance of a jump or a call is kept. Other immediates are skipped.
 	switch {
 	case in.jumps() && operands == '1':
 		in.offset = d.signed(1)
@@ -122,23 +146,26 @@ func (d *decoder) decode() (in instruction) {
 	case operands == '8' && in.wide:
 		d.read += 8
 	case operands == '4' || operands == 'w' || operands == '8':
-		d.read += word
+		d.read += immediateSize
 	}
 	return in
 }
 
-// opcode reads the opcode and returns its kind of operands.
+// opcode reads the opcode and returns its kind of operands, as a character of oneByteOperands.
 func (d *decoder) opcode(in *instruction) byte {
 	const escape, vex3, vex2, map2, map3 = 0x0f, 0xc4, 0xc5, 0x38, 0x3a
 	first := d.byte()
 	switch first {
-	case escape:
+	case escape: // the second byte follows at once
 	case vex2:
 		d.read++
 	case vex3:
+		// A VEX prefix stores the extension bits inverted.
 		d.high = ^d.code[d.read] >> 5
+		// The three-byte maps need no table: all their instructions have ModRM, and those of map 3 also an immediate.
 		opcodeMap := d.byte() & 0x1f
-		if d.read++; opcodeMap > 1 {
+		d.read++
+		if opcodeMap > 1 {
 			d.read++
 			in.opcode = escape<<8 | map2
 			return "mb"[opcodeMap&1]
@@ -147,6 +174,7 @@ func (d *decoder) opcode(in *instruction) byte {
 		in.opcode = int(first)
 		return oneByteOperands[first]
 	}
+
 	second := d.byte()
 	if second == map2 || second == map3 {
 		d.read++
@@ -160,11 +188,15 @@ func (d *decoder) modRM(in *instruction) byte {
 	const direct, hasSIB, noIndex, noBase = 3, 4, 4, 5
 	b := d.byte()
 	mode, base := b>>6, b&7
-	in.memory, in.relative = mode != direct, mode == 0 && base == noBase
-	in.register, in.operand = b>>3&7|d.high&4<<1, base|d.high&1<<3
+	in.memory = mode != direct
+	in.relative = mode == 0 && base == noBase
+	in.register = b>>3&7 | d.high&4<<1
+	in.operand = base | d.high&1<<3
+
 	if in.memory && base == hasSIB {
 		sib := d.byte()
-		base, in.scale = sib&7, sib>>6
+		base = sib & 7
+		in.scale = sib >> 6
 		if index := sib>>3&7 | d.high&2<<2; index != noIndex {
 			in.index = index + 1
 		}
@@ -172,10 +204,11 @@ func (d *decoder) modRM(in *instruction) byte {
 	if mode != 0 || base != noBase {
 		in.base = (base | d.high&1<<3) + 1
 	}
+
 	switch {
 	case mode == 1:
 		in.offset = d.signed(1)
-	case mode == 2 || mode == 0 && base == noBase:
+	case mode == 2 || (mode == 0 && base == noBase):
 		in.offset = d.signed(4)
 	}
 	return b >> 3 & 7
