@@ -26,43 +26,49 @@ const warnBursts = "it wrote much at once while it had a connection, and the sys
 type traffic struct {
 	// connections maps each connected descriptor to its socket's name in /proc, to detect when the descriptor is closed
 	// or reused.
-	connections   map[uint64]string
-	fresh         bool   // a connection was made since the last poll
-	bytes, writes uint64 // the kernel's counts of bytes written and write calls, at the last poll
+	connections map[uint64]string
+	// newConnection is set if a connection was made since the last poll.
+	newConnection bool
+	// bytes is the kernel's count of the bytes that the process had written at the last poll.
+	bytes uint64
+	// writes is the kernel's count of its write calls at that time.
+	writes uint64
 }
 
-// connected records a new connection.
-func (p *process) connected(fd uint64) {
+// addConnection records a new connection.
+func (p *process) addConnection(fd uint64) {
 	if len(p.traffic.connections) == 0 {
 		p.traffic.connections = map[uint64]string{}
-		p.wroteMuch() // reset the counters: earlier writes do not count
+		p.wroteBurst() // reset the counters: earlier writes do not count
 	}
-	p.traffic.connections[fd], p.traffic.fresh = p.descriptor(fd), true
+	p.traffic.connections[fd] = p.descriptor(fd)
+	p.traffic.newConnection = true
 }
 
-// lookForBurst warns that the run may not be reproducible if p exceeded burstWrites or burstBytes while it had a
+// checkBurst warns that the run may not be reproducible if p exceeded burstWrites or burstBytes while it had a
 // connection. It is called when the process polls.
-func (sc *scheduler) lookForBurst(p *process) {
-	if !sc.observes || sc.sealed || len(p.traffic.connections) == 0 || slices.Contains(sc.warnings.texts, warnBursts) {
+func (nw *network) checkBurst(p *process) {
+	if !nw.mode.full || nw.mode.sealed || len(p.traffic.connections) == 0 ||
+		slices.Contains(nw.warnings.texts, warnBursts) {
 		return
 	}
-	if p.wroteMuch() && (p.traffic.fresh || p.isConnected()) {
-		sc.warnings.add(warnBursts)
+	if p.wroteBurst() && (p.traffic.newConnection || p.isConnected()) {
+		nw.warnings.add(warnBursts)
 	}
-	p.traffic.fresh = false
+	p.traffic.newConnection = false
 }
 
-// wroteMuch reports whether the process has written more than burstBytes, or made more than burstWrites writes, since
-// wroteMuch was last called. If the kernel's counters are unreadable, it returns true.
-func (p *process) wroteMuch() bool {
+// wroteBurst reports whether the process has written more than burstBytes, or made more than burstWrites writes, since
+// wroteBurst was last called. If the kernel's counters are unreadable, it returns true.
+func (p *process) wroteBurst() bool {
 	before, now := p.traffic, &p.traffic
 	var err error
-	now.bytes, now.writes, err = p.written()
+	now.bytes, now.writes, err = p.writeCounts()
 	return err != nil || now.bytes-before.bytes > burstBytes || now.writes-before.writes > burstWrites
 }
 
-// written returns the kernel's counters of the process's writes.
-func (p *process) written() (bytes, writes uint64, err error) {
+// writeCounts returns the kernel's counters of the process's writes.
+func (p *process) writeCounts() (bytes, writes uint64, err error) {
 	counters, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", p.id))
 	var skip uint64
 	_, err = fmt.Sscanf(string(counters), "rchar: %d\nwchar: %d\nsyscr: %d\nsyscw: %d", &skip, &bytes, &skip, &writes)

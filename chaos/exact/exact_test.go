@@ -32,7 +32,7 @@ func output(t *testing.T, name string, seed uint64) string {
 	if err := r.Wait(); err != nil {
 		t.Fatalf("%s: %v\n%s", name, err, out.Bytes())
 	}
-	if warnings := r.Doubts(); len(warnings) > 0 && (name != "children" || !slices.Equal(warnings, []string{warnNumbers})) {
+	if warnings := r.Doubts(); len(warnings) > 0 && (name != "children" || !slices.Equal(warnings, []string{warnIDs})) {
 		t.Errorf("%s: doubts: %q", name, r.Doubts())
 	}
 	return out.String()
@@ -121,7 +121,7 @@ func TestLooksAtTheClockAreQuick(t *testing.T) {
 	}
 }
 
-// TestClockNeverGoesBack: the turns of Go's monitor take no time for others, also if one of them goes on in between.
+// TestClockNeverGoesBack: the iterations of Go's sysmon take no time for others, also if one of them goes on in between.
 func TestClockNeverGoesBack(t *testing.T) {
 	needTracing(t)
 	for seed := range repetitions(8) {

@@ -13,25 +13,34 @@ import (
 // translates the results of the stat calls. A file's time is thus up to a millisecond behind the program's clock, as
 // with the kernel's own coarse clock. The files on disk keep their real times.
 
+// fileTick is the resolution of virtual file times, in nanoseconds.
 const fileTick = uint64(time.Millisecond)
 
 // fileClock maps the kernel's file times to virtual times.
 type fileClock struct {
-	marks  []fileMark
-	opened bool   // a file or directory may have changed since the last fileMark
-	writer bool   // the program has opened a file for writing
-	writes uint64 // the processes' total number of write calls at the last check
+	clock *clock
+	procs *processTable
 
-	set map[uint64]bool // the times that the program has given to files, in seconds
+	// marks is sorted by time.
+	marks []fileMark
+	// maybeChanged is set if a call other than a write may have changed a file or directory since the last mark.
+	maybeChanged bool
+	// openedForWriting is set once the program has opened a file for writing.
+	openedForWriting bool
+	// writes is the processes' total number of write calls at the last check.
+	writes uint64
+
+	// explicit is the set of times that the program has given to files, in seconds since 1970.
+	explicit map[uint64]bool
 }
 
 // fileMark links the two clocks: a file that the kernel stamped at time real or later was changed at virtual time
 // virtual or later. Both are in nanoseconds since 1970.
 type fileMark struct{ real, virtual uint64 }
 
-// stamp returns the timestamp that the kernel would give a file now. Since Linux 6.13, each call returns a new value,
-// and no file gets an earlier stamp afterwards. On older kernels the value changes only at each timer interrupt.
-func (c *clock) stamp() uint64 {
+// fileTimeNow returns the timestamp that the kernel would give a file now. Since Linux 6.13, each call returns a new
+// value, and no file gets an earlier stamp afterwards. On older kernels the value changes only at each timer interrupt.
+func (c *clock) fileTimeNow() uint64 {
 	var info syscall.Stat_t
 	_ = syscall.Fchmod(c.fd, 0o600) // cannot fail on the clock's own file
 	_ = syscall.Fstat(c.fd, &info)
@@ -41,39 +50,41 @@ func (c *clock) stamp() uint64 {
 // markFileTime adds a fileMark for the current virtual time, at most once per fileTick. It is called before a thread
 // resumes. If files may have changed since the previous mark, it first waits for the kernel's timestamp to advance, so
 // that those files stay before the new mark.
-func (sc *scheduler) markFileTime() {
-	f, now := &sc.files, sc.clock.now()
+func (f *fileClock) markFileTime() {
+	now := f.clock.now()
 	if n := len(f.marks); n > 0 && now < f.marks[n-1].virtual+fileTick {
 		return
 	}
-	before := sc.clock.stamp()
-	stamp := sc.clock.stamp()
-	if stamp == before && (len(f.marks) == 0 || sc.changedFiles()) {
-		for ; stamp == before; stamp = sc.clock.stamp() {
+
+	// Two equal stamps mean that the kernel's file clock is coarse.
+	before := f.clock.fileTimeNow()
+	stamp := f.clock.fileTimeNow()
+	if stamp == before && (len(f.marks) == 0 || f.changedFiles()) {
+		for ; stamp == before; stamp = f.clock.fileTimeNow() {
 			time.Sleep(100 * time.Microsecond)
 		}
 	}
-	f.marks, f.opened = append(f.marks, fileMark{stamp, now}), false
+	f.marks = append(f.marks, fileMark{stamp, now})
+	f.maybeChanged = false
 }
 
 // changedFiles reports whether the program may have changed a file since the last fileMark was added.
-func (sc *scheduler) changedFiles() bool {
-	f := &sc.files
-	if !f.writer {
-		return f.opened
+func (f *fileClock) changedFiles() bool {
+	if !f.openedForWriting {
+		return f.maybeChanged
 	}
 	before := f.writes
 	f.writes = 0
-	for _, p := range sc.processes {
-		_, writes, _ := p.written()
+	for _, p := range f.procs.all {
+		_, writes, _ := p.writeCounts()
 		f.writes += writes
 	}
-	return f.opened || f.writes != before
+	return f.maybeChanged || f.writes != before
 }
 
-// setsFileTimes handles a call of the utime family. It records the seconds of the two file times that the program sets,
-// so that translate leaves those times unchanged.
-func (sc *scheduler) setsFileTimes(t *thread) {
+// noteExplicitTimes handles a call of the utime family. It records the seconds of the two file times that the program
+// sets, so that translate leaves those times unchanged.
+func (f *fileClock) noteExplicitTimes(t *thread) {
 	at, size := t.argument(1), uint64(16) // of a struct timeval or timespec
 	switch t.call() {
 	case syscall.SYS_UTIME:
@@ -81,12 +92,12 @@ func (sc *scheduler) setsFileTimes(t *thread) {
 	case syscall.SYS_FUTIMESAT, syscall.SYS_UTIMENSAT:
 		at = t.argument(2)
 	}
-	if sc.files.set == nil {
-		sc.files.set = map[uint64]bool{}
+	if f.explicit == nil {
+		f.explicit = map[uint64]bool{}
 	}
 	for i := range uint64(2) {
-		if seconds, ok := sc.word(t, at+i*size, 8); ok {
-			sc.files.set[seconds] = true
+		if seconds, ok := readWord(t, at+i*size, 8); ok {
+			f.explicit[seconds] = true
 		}
 	}
 }
@@ -102,24 +113,27 @@ func (f *fileClock) translate(stamp uint64, old bool) uint64 {
 	switch {
 	case i > 0 && stamp <= uint64(time.Now().UnixNano()):
 		return f.marks[i-1].virtual
-	case i == 0 && stamp >= began && (old || !f.set[stamp/1e9]):
-		return began - uint64(time.Minute) + (stamp-began)>>squeeze
+	case i == 0 && stamp >= epoch && (old || !f.explicit[stamp/1e9]):
+		return epoch - uint64(time.Minute) + (stamp-epoch)>>squeeze
 	}
 	return stamp
 }
 
-// described runs after a system call of the stat family, and replaces the file times in its result by virtual times.
-func (sc *scheduler) described(t *thread) {
+// rewriteStat runs after a system call of the stat family, and replaces the file times in its result by virtual times.
+func (f *fileClock) rewriteStat(t *thread) {
 	const size = 128
-	at, changed, fields := t.argument(1), 104, []int{72, 88, 104} // struct stat: st_atim, st_mtim, st_ctim
+	at, ctime, fields := t.argument(1), 104, []int{72, 88, 104} // struct stat: st_atim, st_mtim, st_ctim
 	switch t.call() {
 	case syscall.SYS_NEWFSTATAT:
 		at = t.argument(2)
 	case sysStatx:
-		at, changed, fields = t.argument(4), 96, []int{64, 80, 96, 112} // stx_atime, stx_btime, stx_ctime, stx_mtime
+		at = t.argument(4)
+		ctime = 96
+		fields = []int{64, 80, 96, 112} // stx_atime, stx_btime, stx_ctime, stx_mtime
 	}
+
 	var info [size]byte
-	if t.regs.Rax != 0 || !readMemory(t.of.id, at, info[:]) {
+	if t.regs.Rax != 0 || !readMemory(t.proc.id, at, info[:]) {
 		return
 	}
 	read := func(field int) uint64 {
@@ -129,11 +143,12 @@ func (sc *scheduler) described(t *thread) {
 		}
 		return seconds*1e9 + uint64(binary.LittleEndian.Uint32(info[field+8:]))
 	}
-	old := read(changed) < sc.files.marks[0].real
+
+	old := read(ctime) < f.marks[0].real
 	for _, field := range fields {
 		if stamp := read(field); stamp != 0 {
-			copy(info[field:], timespec(sc.files.translate(stamp, old)))
+			copy(info[field:], timespec(f.translate(stamp, old)))
 		}
 	}
-	_ = writeMemory(t.of.id, at, info[:])
+	_ = writeMemory(t.proc.id, at, info[:])
 }

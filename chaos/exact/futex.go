@@ -6,34 +6,47 @@ import "syscall"
 
 // The operations of futex that programs use.
 const (
-	futexWait, futexWake, futexRequeue, futexCompareRequeue = 0, 1, 3, 4
-	futexWaitBits, futexWakeBits                            = 9, 10
-	futexOperation                                          = 0x7f
-	everyBit                                                = ^uint32(0)
+	futexWait           = 0
+	futexWake           = 1
+	futexRequeue        = 3
+	futexCompareRequeue = 4
+	futexWaitBits       = 9
+	futexWakeBits       = 10
+
+	// futexOperation masks the flags out of the call's second argument.
+	futexOperation = 0x7f
 )
 
-// futex emulates the wait, wake and requeue operations of the futex system call. The kernel runs all others.
-func (sc *scheduler) futex(t *thread) {
+// futexes emulates the futex system call, so that the kernel never decides which thread wakes.
+type futexes struct {
+	clock *clock
+	queue *runQueue
+}
+
+// handle emulates the wait, wake and requeue operations of the futex system call. The kernel runs all others.
+func (fx *futexes) handle(t *thread) {
 	at, count := t.argument(0), int64(int32(t.argument(2)))
 	switch operation := t.argument(1) & futexOperation; operation {
 	case futexWait, futexWaitBits:
-		sc.waitAt(t, at, operation)
+		fx.wait(t, at, operation)
 	case futexWake, futexWakeBits:
-		t.answer(sc.wake(t.of, at, count, everyBit))
+		t.answer(fx.wake(t.proc, at, count))
 	case futexCompareRequeue, futexRequeue:
-		if word, _ := sc.word(t, at, 4); operation == futexCompareRequeue && uint32(word) != uint32(t.argument(5)) {
+		word, _ := readWord(t, at, 4)
+		if operation == futexCompareRequeue && uint32(word) != uint32(t.argument(5)) {
 			t.fail(syscall.EAGAIN)
 			return
 		}
-		n := sc.wake(t.of, at, count, everyBit)
-		t.answer(n + sc.move(t.of, at, t.argument(4), int64(int32(t.argument(3)))))
+		n := fx.wake(t.proc, at, count)
+		t.answer(n + fx.requeue(t.proc, at, t.argument(4), int64(int32(t.argument(3)))))
 	default:
-		t.toEnd, t.blocks = true, true
+		t.stopAtReturn, t.mayBlock = true, true
 	}
 }
 
-func (sc *scheduler) waitAt(t *thread, at, operation uint64) {
-	word, ok := sc.word(t, at, 4)
+// wait deschedules the thread if the futex word at the address at still has the value that the thread expects.
+func (fx *futexes) wait(t *thread, at, operation uint64) {
+	word, ok := readWord(t, at, 4)
 	if !ok {
 		t.fail(syscall.EFAULT)
 		return
@@ -42,44 +55,47 @@ func (sc *scheduler) waitAt(t *thread, at, operation uint64) {
 		t.fail(syscall.EAGAIN)
 		return
 	}
+
+	// The timeout of futexWait is relative, and that of futexWaitBits is absolute.
 	var until uint64
 	if t.argument(3) != 0 {
-		until, _ = sc.span(t, t.argument(3))
+		until, _ = readTimespec(t, t.argument(3))
 		if operation == futexWait {
-			until += sc.clock.now()
+			until += fx.clock.now()
 		}
-		until = deadline(until)
+		until = toDeadline(until)
 	}
+
 	t.futex = at
-	if t == t.of.monitor.thread && until != 0 {
-		until = 0 // it is woken on demand, and never advances the clock
-		t.of.monitor.dozes = true
+	if t == t.proc.sysmon.thread && until != 0 {
+		until = 0 // sysmon is woken on demand, and never advances the clock
+		t.proc.sysmon.parked = true
 	}
-	sc.wait(until)
+	fx.queue.wait(until)
 }
 
 // wake wakes up to count threads that wait at an address. It returns the number woken. Only threads of p are
-// considered, even if another process shares the memory. The bit mask is ignored.
-func (sc *scheduler) wake(p *process, at uint64, count int64, _ uint32) int64 {
+// considered, even if another process shares the memory. The bit mask of futexWakeBits is ignored.
+func (fx *futexes) wake(p *process, at uint64, count int64) int64 {
 	n := int64(0)
-	for i := 0; i < len(sc.waiting) && n < count; {
-		w := sc.waiting[i]
-		if w.futex != at || w.of != p {
+	for i := 0; i < len(fx.queue.waiting) && n < count; {
+		w := fx.queue.waiting[i]
+		if w.futex != at || w.proc != p {
 			i++
 			continue
 		}
 		n++
 		w.answer(0)
-		sc.woken(w)
+		fx.queue.wake(w)
 	}
 	return n
 }
 
-// move requeues up to count waiters to another address.
-func (sc *scheduler) move(p *process, from, to uint64, count int64) int64 {
+// requeue requeues up to count waiters to another address.
+func (fx *futexes) requeue(p *process, from, to uint64, count int64) int64 {
 	n := int64(0)
-	for _, w := range sc.waiting {
-		if w.futex == from && w.of == p && n < count {
+	for _, w := range fx.queue.waiting {
+		if w.futex == from && w.proc == p && n < count {
 			w.futex = to
 			n++
 		}

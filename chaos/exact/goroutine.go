@@ -16,35 +16,42 @@ import (
 // Go's sysmon can preempt only a running goroutine. Most system calls are made by Go's scheduler or during a
 // stop-the-world pause, when no goroutine runs. Preempting only at system calls would miss a program whose goroutines
 // make none. A thread whose time slice is over therefore continues until it next enters a goroutine, where it stops at
-// a breakpoint in the runtime.
+// a breakpoint in the runtime. The two instructions at which a thread enters a goroutine are called switch points.
 
 // Byte offsets in Go's runtime structures. The runtime's own assembly depends on the same offsets.
 const (
-	threadOfGoroutine = 48 // g.m
-	schedulerOfThread = 0  // m.g0
-	goroutinesWithin  = 512
+	gOffsetM  = 48 // g.m, the thread that runs a goroutine
+	mOffsetG0 = 0  // m.g0, the goroutine on which a thread runs Go's scheduler
 )
 
-// entries lists the machine code patterns that locate the instructions at which a thread enters a goroutine. begins is
-// the start of the instruction, and before the code that precedes it.
-var entries = [...]struct {
-	kind           int // index into entrance.at
-	before, begins []byte
+// tlsSearchBytes is the number of bytes of thread-local storage that thread.goroutine searches.
+const tlsSearchBytes = 512
+
+// switchPatterns lists the machine code patterns that locate the switch points.
+var switchPatterns = [...]struct {
+	kind   int    // the index into switchPoints.at
+	before []byte // the code that precedes the switch point
+	begins []byte // the first bytes of the switch point's instruction
 }{
-	{0, []byte{0, 0, 0, 0, 0x48, 0x8b, 0x5b, 0x08}, []byte{0xff, 0xe3}},                   // gogo: the jump at its end
-	{1, []byte{0x48, 0x89, 0xfa, 0x48, 0x8b, 0x3f, 0xff, 0xd7}, []byte{0x64}},             // systemstack: after the call of its function
-	{1, []byte{0x48, 0x89, 0xfa, 0x48, 0x8b, 0x3f, 0xff, 0xd7}, []byte{0x48, 0xc7, 0xc1}}, // the same with -buildmode=pie
+	// The jump at the end of gogo.
+	{0, []byte{0, 0, 0, 0, 0x48, 0x8b, 0x5b, 0x08}, []byte{0xff, 0xe3}},
+	// The instruction after the call in systemstack.
+	{1, []byte{0x48, 0x89, 0xfa, 0x48, 0x8b, 0x3f, 0xff, 0xd7}, []byte{0x64}},
+	// The same with -buildmode=pie.
+	{1, []byte{0x48, 0x89, 0xfa, 0x48, 0x8b, 0x3f, 0xff, 0xd7}, []byte{0x48, 0xc7, 0xc1}},
 }
 
-// entrance holds the addresses at which a program's threads enter goroutines.
-type entrance struct {
-	at     [2]uint64 // the addresses; 0: not found
-	before [2]byte   // the original code under the breakpoints
+// switchPoints holds the addresses at which a program's threads enter goroutines.
+type switchPoints struct {
+	// at[0] is the jump at the end of runtime.gogo. at[1] follows the call in runtime.systemstack. 0 means not found.
+	at [2]uint64
+	// original holds the first byte of code at each address, which a breakpoint replaces.
+	original [2]byte
 }
 
-// findEntrance searches the executable of process id for the machine code patterns in entries, and returns their
-// addresses in the process. start is the address of the program's entry point in the process.
-func findEntrance(id int, start uint64) (*entrance, error) {
+// findSwitchPoints searches the executable of process id for the machine code patterns in switchPatterns, and returns
+// their addresses in the process. start is the address of the program's entry point in the process.
+func findSwitchPoints(id int, start uint64) (*switchPoints, error) {
 	f, err := elf.Open(fmt.Sprintf("/proc/%d/exe", id))
 	if err != nil {
 		return nil, err
@@ -54,20 +61,22 @@ func findEntrance(id int, start uint64) (*entrance, error) {
 	if text == nil {
 		return nil, fmt.Errorf("process %d has no code", id)
 	}
+
 	const size = 1 << 17
-	e, code := new(entrance), make([]byte, size)
-	for from := uint64(0); from < text.Size; from += size - 16 { // overlap, so that no entry spans two chunks
+	e, code := new(switchPoints), make([]byte, size)
+	for from := uint64(0); from < text.Size; from += size - 16 { // overlap, so that no pattern spans two chunks
 		n, err := text.ReadAt(code, int64(from))
 		if err != nil && err != io.EOF {
 			return nil, err
 		}
-		for _, entry := range entries {
-			if e.at[entry.kind] != 0 {
+		for _, pattern := range switchPatterns {
+			if e.at[pattern.kind] != 0 {
 				continue
 			}
-			if i, at := entry.kind, bytes.Index(code[:n], slices.Concat(entry.before, entry.begins)); at >= 0 {
-				at += len(entry.before)
-				e.at[i], e.before[i] = text.Addr+from+uint64(at)+start-f.Entry, code[at]
+			if i, at := pattern.kind, bytes.Index(code[:n], slices.Concat(pattern.before, pattern.begins)); at >= 0 {
+				at += len(pattern.before)
+				e.at[i] = text.Addr + from + uint64(at) + start - f.Entry
+				e.original[i] = code[at]
 			}
 		}
 		if e.at[0] != 0 && e.at[1] != 0 {
@@ -80,11 +89,11 @@ func findEntrance(id int, start uint64) (*entrance, error) {
 // int3 is the opcode of the x86 breakpoint instruction.
 const int3 = 0xcc
 
-// guard sets breakpoints at the addresses where the threads of process id enter goroutines, or removes them if set is
-// false.
-func (e *entrance) guard(id int, set bool) {
+// setBreakpoints sets breakpoints at the addresses where the threads of process id enter goroutines, or removes them if
+// set is false.
+func (e *switchPoints) setBreakpoints(id int, set bool) {
 	for i, at := range e.at {
-		code := e.before[i]
+		code := e.original[i]
 		if set {
 			code = int3
 		}
@@ -92,87 +101,71 @@ func (e *entrance) guard(id int, set bool) {
 	}
 }
 
-// goroutine returns the thread's current goroutine, or 0 if it is unknown. Go keeps it in thread-local storage.
+// goroutine returns the address of the thread's current g, or 0 if it is unknown. Go keeps it in thread-local storage.
 func (t *thread) goroutine() uint64 {
-	p := t.of
-	var words [goroutinesWithin]byte
-	if !p.isGo || !readMemory(p.id, t.regs.Fs_base-goroutinesWithin, words[:]) {
+	p := t.proc
+	var words [tlsSearchBytes]byte
+	if !p.isGo || !readMemory(p.id, t.regs.Fs_base-tlsSearchBytes, words[:]) {
 		return 0
 	}
+
+	// The slot's offset is not known, so each word is tried. A word is a g if g.m.g0.m equals g.m.
 	for at := len(words) - 8; at >= 0; at -= 8 {
 		g := binary.LittleEndian.Uint64(words[at:])
 		if g == 0 || g%8 != 0 {
 			continue
 		}
-		if m := p.pointer(g + threadOfGoroutine); m != 0 && p.pointer(p.pointer(m+schedulerOfThread)+threadOfGoroutine) == m {
+		if m := p.word(g + gOffsetM); m != 0 && p.word(p.word(m+mOffsetG0)+gOffsetM) == m {
 			return g
 		}
 	}
 	return 0
 }
 
-// schedules reports whether the thread is running Go's scheduler (g0) rather than a goroutine.
-func (t *thread) schedules() bool {
+// onG0 reports whether the thread is running Go's scheduler (g0) rather than a goroutine.
+func (t *thread) onG0() bool {
 	g := t.goroutine()
-	return g != 0 && t.of.pointer(t.of.pointer(g+threadOfGoroutine)+schedulerOfThread) == g
+	return g != 0 && t.proc.word(t.proc.word(g+gOffsetM)+mOffsetG0) == g
 }
 
-// dump makes a Go program print all goroutine stacks, this thread's first. If the thread is just entering a goroutine,
-// the stack starts in that goroutine's code rather than the scheduler's.
-func (t *thread) dump() {
-	if e := t.of.entrance; e != nil && t.changed && t.regs.Rip == e.at[0] {
+// dumpStacks makes a Go program print all goroutine stacks, this thread's first. If the thread is just entering a
+// goroutine, the stack starts in that goroutine's code rather than the scheduler's.
+func (t *thread) dumpStacks() {
+	if e := t.proc.switches; e != nil && t.regsDirty && t.regs.Rip == e.at[0] {
 		t.regs.Rip = t.regs.Rbx // emulate the jump
 	}
-	t.send(syscall.SIGQUIT)
+	t.sendSignal(syscall.SIGQUIT)
 }
 
-// pointer returns the word at an address in the process, or 0 if it cannot be read.
-func (p *process) pointer(at uint64) uint64 {
-	var word [8]byte
-	_ = readMemory(p.id, at, word[:]) // it stays 0 then
-	return binary.LittleEndian.Uint64(word[:])
-}
-
-// timeOver is called when the running thread's time slice is over. It preempts the thread's goroutine or, if the thread
-// is in Go's scheduler, the next goroutine that it enters.
-func (sc *scheduler) timeOver(t *thread) {
-	switch {
-	case t.of.guarded:
-	case t.of.enters() != nil && t.schedules():
-		t.of.guard()
-	default: // with an unknown scheduler, sysmon may find no goroutine
-		sc.interrupt(t)
+// trapNextSwitch sets breakpoints that stop the next thread to enter a goroutine.
+func (p *process) trapNextSwitch() {
+	if !p.trapsSwitch {
+		p.trapsSwitch = true
+		p.switches.setBreakpoints(p.id, true)
 	}
 }
 
-// guard sets breakpoints that stop the next thread to enter a goroutine.
-func (p *process) guard() {
-	if !p.guarded {
-		p.guarded = true
-		p.entrance.guard(p.id, true)
+// switchPoints returns the addresses at which the process's threads enter goroutines, or nil if they are unknown.
+func (p *process) switchPoints() *switchPoints {
+	if p.isGo && !p.switchesSearched {
+		p.switchesSearched = true
+		p.switches, _ = findSwitchPoints(p.id, p.entryPoint)
 	}
+	return p.switches
 }
 
-// enters returns the addresses at which the process's threads enter goroutines, or nil if they are unknown.
-func (p *process) enters() *entrance {
-	if p.isGo && !p.sought {
-		p.sought = true
-		p.entrance, _ = findEntrance(p.id, p.start)
-	}
-	return p.entrance
-}
-
-// inspects reports whether the thread is running runtime code under runtime.systemstack on behalf of a goroutine, as it
-// does when the runtime has stopped the world.
-func (t *thread) inspects() bool {
+// inSystemStack reports whether the thread is running runtime code under runtime.systemstack on behalf of a goroutine,
+// as it does when the runtime has stopped the world.
+func (t *thread) inSystemStack() bool {
 	const deepest = 12
-	e, frame := t.of.enters(), t.regs.Rbp
+	e, frame := t.proc.switchPoints(), t.regs.Rbp
 	if e == nil {
 		return false
 	}
+
 	for range deepest {
 		var words [16]byte // the previous frame pointer and the return address
-		if !readMemory(t.of.id, frame, words[:]) {
+		if !readMemory(t.proc.id, frame, words[:]) {
 			return false
 		}
 		if binary.LittleEndian.Uint64(words[8:]) == e.at[1] {
@@ -183,87 +176,21 @@ func (t *thread) inspects() bool {
 	return false
 }
 
-// entered reports whether the thread stopped at one of the breakpoints for entering a goroutine. If so, it removes them
-// and does what they were set for: it preempts the goroutine, or makes the program dump its stacks.
-func (sc *scheduler) entered(t *thread) bool {
-	p := t.of
-	if p.entrance == nil {
-		return false
-	}
-	_ = syscall.PtraceGetRegs(t.id, &t.regs)
-	for i, at := range p.entrance.at {
-		if t.regs.Rip == at+1 {
-			t.regs.Rip, t.changed = at, true
-			p.guarded = false
-			p.entrance.guard(t.id, false)
-			sc.journal.event(sc, t, "entered", int(at))
-			switch {
-			case sc.orders.seek && sc.orders.lost == 0 && i != 0: // returning from runtime work for this goroutine
-				sc.orders.seek = false
-				if sc.leavesRuntime(t) {
-					t.send(syscall.SIGQUIT)
-				}
-			case sc.orders.seek && (i != 0 || t.regs.R14 == sc.orders.lost || sc.orders.lost != 0 && t.entersHelper()): // not the goroutine sought
-				if sc.pastBreakpoint(t) {
-					p.guard()
-				}
-			case sc.orders.seek:
-				sc.orders.seek = false
-				if sc.pastBreakpoint(t) { // otherwise the stack trace would end in the scheduler
-					t.send(syscall.SIGQUIT)
-				}
-			case sc.orders.next:
-				sc.orders.next = false
-				if o := &sc.orders; !o.dumpNext || o.made+1 != o.most || sc.pastBreakpoint(t) {
-					sc.disturb(t)
-				}
-			case sc.clock.now() >= t.since+uint64(slice):
-				sc.interrupt(t)
-			}
-			return true
-		}
-	}
-	return false
-}
-
-// entersHelper reports whether a thread at the end of gogo is entering a goroutine that has only runtime code on its
-// stack.
-func (t *thread) entersHelper() bool {
-	p := t.of
+// entersRuntimeGoroutine reports whether a thread at the end of gogo is entering a goroutine that has only runtime code
+// on its stack.
+func (t *thread) entersRuntimeGoroutine() bool {
+	p := t.proc
 	table := p.functions()
 	if table == nil {
 		return false
 	}
-	for at, frame := t.regs.Rbx, t.regs.Rbp; strings.HasPrefix(table.nameAt(at), "runtime."); at, frame = p.pointer(frame+8), p.pointer(frame) {
+
+	at, frame := t.regs.Rbx, t.regs.Rbp // gogo jumps to the address in rbx
+	for strings.HasPrefix(table.nameAt(at), "runtime.") {
 		if frame == 0 {
 			return true
 		}
+		at, frame = p.word(frame+8), p.word(frame)
 	}
 	return false
-}
-
-// leavesRuntime single-steps a thread to the end of runtime.systemstack, where it is back on its goroutine's stack. It
-// returns false if another event interrupts that.
-func (sc *scheduler) leavesRuntime(t *thread) bool {
-	const most = 20 // maximum number of single steps
-	ok := sc.pastBreakpoint(t)
-	for range most {
-		var code [1]byte
-		if !ok || !readMemory(t.of.id, t.regs.Rip, code[:]) {
-			return false
-		}
-		ok = sc.step(t)
-		if code[0] == opReturn {
-			return ok
-		}
-	}
-	return ok
-}
-
-// pastBreakpoint single-steps the instruction at which the thread has stopped, so that it does not stop there again. It
-// returns false if another event interrupts the step.
-func (sc *scheduler) pastBreakpoint(t *thread) bool {
-	_ = syscall.PtraceSetRegs(t.id, &t.regs)
-	t.changed = false
-	return sc.step(t)
 }

@@ -20,11 +20,18 @@ const stacksBuffer, stacksSize = codePage + pageSize, 32 << 20
 
 // inspector holds the functions and call sites in a Go program's runtime that are needed to list its goroutines.
 type inspector struct {
-	stack, collect function
-	pending        uint64      // the address of work.goroutineLeak.pending; 0 if there is no leak detection
-	trigger        instruction // sysmon's call that checks whether a periodic GC is due
-	sleep          instruction // sysmon's call that sleeps while the program is idle
-	start          instruction // forcegchelper's call that starts a periodic GC
+	// stack is runtime.Stack.
+	stack function
+	// collect is runtime.GC.
+	collect function
+	// pending is the address of the runtime's flag work.goroutineLeak.pending, or 0 if there is no leak detection.
+	pending uint64
+	// trigger is sysmon's call that checks whether a periodic garbage collection is due.
+	trigger instruction
+	// sleep is sysmon's call that sleeps while the program is idle.
+	sleep instruction
+	// start is forcegchelper's call that starts a periodic garbage collection.
+	start instruction
 }
 
 // newInspector finds the functions and call sites of an inspector in p. It returns nil if any is missing.
@@ -33,6 +40,7 @@ func newInspector(p *process) *inspector {
 	if table == nil {
 		return nil
 	}
+
 	in, found := new(inspector), make([]bool, 4)
 	in.stack, found[0] = table.named("runtime.Stack")
 	in.trigger, found[1] = table.callSite("runtime.sysmon", "runtime.gcTrigger.test")
@@ -41,15 +49,17 @@ func newInspector(p *process) *inspector {
 	if slices.Contains(found, false) {
 		return nil
 	}
+
 	if collect, ok := table.named("runtime.GC"); ok {
-		in.collect, in.pending = collect, table.leakSwitch()
+		in.collect = collect
+		in.pending = table.leakFlag()
 	}
 	return in
 }
 
-// leakSwitch returns the address of the runtime's flag work.goroutineLeak.pending, which requests leak detection, or 0
+// leakFlag returns the address of the runtime's flag work.goroutineLeak.pending, which requests leak detection, or 0
 // if there is none. It finds the flag in the code of gcStart, which loads it and then sets the byte after it.
-func (fs *functions) leakSwitch() uint64 {
+func (fs *functions) leakFlag() uint64 {
 	_, detects := fs.named("runtime.findGoroutineLeaks")
 	start, found := fs.named("runtime.gcStart")
 	if !detects || !found {
@@ -72,7 +82,7 @@ func (fs *functions) leakSwitch() uint64 {
 func (in *inspector) list(t *thread, site instruction, then func(*thread, goroutines)) {
 	t.callInstead(site, in.stack, [4]uint64{stacksBuffer, stacksSize, stacksSize, 1}, func(t *thread) {
 		text := make([]byte, min(t.regs.Rax, stacksSize))
-		_ = readMemory(t.of.id, stacksBuffer, text) // fails only if the process was killed
+		_ = readMemory(t.proc.id, stacksBuffer, text) // fails only if the process was killed
 		then(t, parseGoroutines(string(text)))
 	})
 }
@@ -80,9 +90,9 @@ func (in *inspector) list(t *thread, site instruction, then func(*thread, gorout
 // listLeaks is like list, but first runs a garbage collection with leak detection, so that leaked goroutines are marked
 // in the list.
 func (in *inspector) listLeaks(t *thread, site instruction, then func(*thread, goroutines)) {
-	_ = writeMemory(t.of.id, in.pending, []byte{1})
+	_ = writeMemory(t.proc.id, in.pending, []byte{1})
 	t.callInstead(site, in.collect, [4]uint64{}, func(t *thread) {
-		if byte(t.of.pointer(in.pending)) != 0 { // that cycle had begun before
+		if byte(t.proc.word(in.pending)) != 0 { // that cycle had begun before
 			in.listLeaks(t, site, then)
 			return
 		}
@@ -93,44 +103,51 @@ func (in *inspector) listLeaks(t *thread, site instruction, then func(*thread, g
 // inspect arranges for the goroutines of the root process to be listed, whatever they are doing, and passed to the
 // callback. With leaks, it runs leak detection first. The listing must run on a goroutine, so inspect makes sysmon wake
 // the runtime's goroutine for periodic garbage collections, and uses that.
-func (sc *scheduler) inspect(leaks bool, then func(goroutines)) {
-	in, p := sc.hang.inspector, sc.root
+func (h *hangDetector) inspect(leaks bool, then func(goroutines)) {
+	in, p := h.inspector, h.procs.root
 	list := in.list
 	if leaks {
 		list = in.listLeaks
 	}
-	sc.hang.inspecting, sc.orders.paused = true, true
+
+	// Sysmon is told that a collection is due. The goroutine that it wakes then lists the others instead of collecting.
+	h.inspecting = true
+	h.orders.paused = true
 	p.hookOnce(in.trigger.at, func(t *thread) { t.skipCall(in.trigger, 1) })
 	p.hookOnce(in.start.at, func(t *thread) {
 		list(t, in.start, func(t *thread, all goroutines) {
 			t.skipCall(in.start, 0)
-			sc.hang.inspecting, sc.orders.paused = false, false
+			h.inspecting = false
+			h.orders.paused = false
 			then(all)
 		})
 	})
 }
 
-// wakeMonitor lets Go's sysmon thread run if inspect is waiting for it. While the program is idle, sysmon sleeps for up
+// wakeSysmon lets Go's sysmon thread run if inspect is waiting for it. While the program is idle, sysmon sleeps for up
 // to a minute, so the clock is advanced that far, and set back as soon as sysmon has woken.
-func (sc *scheduler) wakeMonitor() {
+func (h *hangDetector) wakeSysmon() {
 	const longestSleep = 61 * time.Second
-	p, in := sc.root, sc.hang.inspector
-	if !sc.hang.inspecting || p.hooks[in.trigger.at] == nil || !p.monitor.dozes {
+	p, in := h.procs.root, h.inspector
+	if !h.inspecting || p.hooks[in.trigger.at] == nil || !p.sysmon.parked {
 		return
 	}
-	if p.monitor.thread.futex == 0 {
-		sc.watch(p, 1, 0, true)
+
+	// Without a futex, sysmon is in its short sleep between two iterations, and needs no time to pass.
+	if p.sysmon.thread.futex == 0 {
+		h.sysmon.run(p, 1, 0, true)
 		return
 	}
-	p.hookOnce(in.sleep.next, func(*thread) { sc.rewind(&p.monitor) })
-	sc.watch(p, 1, longestSleep, true)
+	p.hookOnce(in.sleep.next, func(*thread) { h.sysmon.rewind(&p.sysmon) })
+	h.sysmon.run(p, 1, longestSleep, true)
 }
 
 // goroutine is an entry in the output of runtime.Stack.
 type goroutine struct {
 	id    string
 	state string // such as "chan send (leaked), 2 minutes"
-	text  string
+	// text is the whole entry, with its header and stack trace.
+	text string
 }
 
 type goroutines []goroutine

@@ -27,72 +27,91 @@ const windDownCalls = 2000
 // forever, but not on a mutex.
 const lockWait = time.Minute
 
-// handovers are the functions through which package sync wakes a goroutine that waits for a lock.
-var handovers = []string{"internal/sync.runtime_Semrelease", "sync.runtime_Semrelease"}
+// semreleaseFuncs are the functions through which package sync wakes a goroutine that waits for a lock.
+var semreleaseFuncs = []string{"internal/sync.runtime_Semrelease", "sync.runtime_Semrelease"}
 
-// leakCheck is the state of Options.Leaks.
+// leakCheck implements Options.Leaks: it fails a test binary whose goroutines are blocked for good after its last test.
 type leakCheck struct {
-	wanted, checking, done bool
+	progress *progress
+	tests    *testSeeder
+	hang     *hangDetector
 
-	site  instruction
+	// wanted is Options.Leaks.
+	wanted bool
+	// done is set once the check has run.
+	done bool
+
+	// site is the call of runFuzzing in testing.(*M).Run.
+	site instruction
+	// sleep is the program's time.Sleep.
 	sleep function
-	calls int64              // scheduler.calls after the last test
-	regs  syscall.PtraceRegs // the main goroutine's registers at site
+	// calls is the value of progress.calls after the last test.
+	calls int64
+	// regs holds the main goroutine's registers at site.
+	regs syscall.PtraceRegs
 }
 
 // prepareLeakCheck sets a breakpoint that starts the leak check after the last test. It returns errNoLeakCheck if the
 // program lacks a function that the check needs.
-func (sc *scheduler) prepareLeakCheck(p *process) error {
-	l, in := &sc.leaks, sc.hang.inspector
+func (l *leakCheck) prepareLeakCheck(p *process) error {
+	in := l.hang.inspector
 	if in == nil || in.pending == 0 {
 		return errNoLeakCheck
 	}
-	var calls, sleeps bool
-	l.site, calls = p.functions().callSite("testing.(*M).Run", "testing.runFuzzing")
-	l.sleep, sleeps = p.functions().named("time.Sleep")
-	if !calls || !sleeps {
+
+	var hasSite, hasSleep bool
+	l.site, hasSite = p.functions().callSite("testing.(*M).Run", "testing.runFuzzing")
+	l.sleep, hasSleep = p.functions().named("time.Sleep")
+	if !hasSite || !hasSleep {
 		return errNoLeakCheck
 	}
+
 	p.hookOnce(l.site.at, func(t *thread) {
-		l.checking, l.regs, l.calls, sc.tests.current = true, t.regs, sc.calls, ""
-		sc.windDown(t, windDown)
+		l.hang.checkingLeaks = true
+		l.regs = t.regs
+		l.calls = l.progress.calls
+		l.tests.current = ""
+		l.windDown(t, windDown)
 	})
 	return nil
 }
 
 // windDown makes the main goroutine sleep for each of sleeps in turn, and then checks the other goroutines for leaks.
 // It stops sleeping early if none remain, or after windDownCalls system calls.
-func (sc *scheduler) windDown(t *thread, sleeps []time.Duration) {
-	l, in := &sc.leaks, sc.hang.inspector
-	if len(sleeps) == 0 || sc.calls-l.calls > windDownCalls {
-		in.listLeaks(t, l.site, sc.judgeLeaks)
+func (l *leakCheck) windDown(t *thread, sleeps []time.Duration) {
+	in := l.hang.inspector
+	if len(sleeps) == 0 || l.progress.calls-l.calls > windDownCalls {
+		in.listLeaks(t, l.site, l.judgeLeaks)
 		return
 	}
 	in.list(t, l.site, func(t *thread, all goroutines) {
 		if len(all) == 0 {
-			sc.endLeakCheck(t, nil)
+			l.endLeakCheck(t, nil)
 			return
 		}
-		t.callInstead(l.site, l.sleep, [4]uint64{uint64(sleeps[0])}, func(t *thread) { sc.windDown(t, sleeps[1:]) })
+		t.callInstead(l.site, l.sleep, [4]uint64{uint64(sleeps[0])}, func(t *thread) { l.windDown(t, sleeps[1:]) })
 	})
 }
 
 // judgeLeaks decides which of the goroutines that remain after leak detection are leaked. If the collector found none
 // but some wait for a mutex, it checks those again after lockWait.
-func (sc *scheduler) judgeLeaks(t *thread, all goroutines) {
-	l, waiters := &sc.leaks, all.where(goroutine.waitsForLock)
+func (l *leakCheck) judgeLeaks(t *thread, all goroutines) {
+	waiters := all.where(goroutine.waitsForLock)
 	if leaked := all.where(goroutine.leaked); len(leaked) > 0 || len(waiters) == 0 {
-		sc.endLeakCheck(t, leaked)
+		l.endLeakCheck(t, leaked)
 		return
 	}
-	for _, name := range handovers {
-		if f, found := t.of.functions().named(name); found {
-			t.of.hookOnce(f.entry, func(*thread) { waiters = nil })
+
+	// If any lock is handed over during the sleep, the waiters may just be slow, and are not reported.
+	for _, name := range semreleaseFuncs {
+		if f, found := t.proc.functions().named(name); found {
+			t.proc.hookOnce(f.entry, func(*thread) { waiters = nil })
 		}
 	}
+
 	t.callInstead(l.site, l.sleep, [4]uint64{uint64(lockWait)}, func(t *thread) {
-		sc.hang.inspector.listLeaks(t, l.site, func(t *thread, all goroutines) {
-			sc.endLeakCheck(t, all.where(func(g goroutine) bool {
+		l.hang.inspector.listLeaks(t, l.site, func(t *thread, all goroutines) {
+			l.endLeakCheck(t, all.where(func(g goroutine) bool {
 				waited := slices.ContainsFunc(waiters, func(w goroutine) bool { return w.id == g.id })
 				return g.leaked() || waited && g.waitsForLock()
 			}))
@@ -102,14 +121,21 @@ func (sc *scheduler) judgeLeaks(t *thread, all goroutines) {
 
 // endLeakCheck resumes testing.(*M).Run, which the leak check stopped at its call of runFuzzing. If leaked is empty,
 // the call proceeds. Otherwise endLeakCheck records a Leak and makes the call return false, so the tests fail.
-func (sc *scheduler) endLeakCheck(t *thread, leaked goroutines) {
-	l := &sc.leaks
-	l.checking, l.done = false, true
+func (l *leakCheck) endLeakCheck(t *thread, leaked goroutines) {
+	l.hang.checkingLeaks = false
+	l.done = true
 	if len(leaked) > 0 {
-		sc.find(Leak, leaked)
+		l.hang.recordFinding(Leak, leaked)
 		t.skipCall(l.site, 0)
 		return
 	}
-	r, was := &t.regs, &l.regs // none of the arguments points into the stack, which may have moved
-	r.Rax, r.Rbx, r.Rcx, r.Rdi, r.Rsi = was.Rax, was.Rbx, was.Rcx, was.Rdi, was.Rsi
+
+	// The injected calls have overwritten the arguments of runFuzzing. The saved values are still valid: none points
+	// into the stack, which may have moved.
+	r, was := &t.regs, &l.regs
+	r.Rax = was.Rax
+	r.Rbx = was.Rbx
+	r.Rcx = was.Rcx
+	r.Rdi = was.Rdi
+	r.Rsi = was.Rsi
 }

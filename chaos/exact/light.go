@@ -3,7 +3,6 @@
 package exact
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -16,225 +15,237 @@ import (
 // only until it starts. After that, seccomp notifications report its system calls, and each thread waits in its call
 // until it is scheduled. A new thread is discovered at its first call. A thread that makes no call cannot be preempted.
 
-// light is the scheduler's state for a light run.
-type light struct {
-	notices notices
+// lightRunner resumes the threads of an untraced run, and receives their system calls, through seccomp notifications.
+type lightRunner struct {
+	clock     *clock
+	procs     *processTable
+	warnings  *warnings
+	queue     *runQueue
+	poller    *poller
+	lifecycle *lifecycle
+	emulator  *emulator
+
+	// listener is valid only if mode.untraced is set.
+	listener notifyFD
 	// early is a notification of the running thread's next call that arrived while the scheduler was waiting for a new
 	// thread's first call, or nil.
-	early *notice
+	early *notification
 }
 
-// births lists the system calls that a new thread makes before it has any visible effect. A light run intercepts them
-// to discover the thread.
-var births = []uint32{sysRseq, syscall.SYS_SET_ROBUST_LIST, syscall.SYS_GETTID}
+// threadStartCalls lists the system calls that a new thread makes before it has any visible effect. A light run
+// intercepts them to discover the thread.
+var threadStartCalls = []uint32{sysRseq, syscall.SYS_SET_ROBUST_LIST, syscall.SYS_GETTID}
 
-// makers are the calls that create threads and processes.
-var makers = []uint32{syscall.SYS_CLONE, sysClone3, syscall.SYS_FORK, syscall.SYS_VFORK}
+// cloneCalls are the calls that create threads and processes.
+var cloneCalls = []uint32{syscall.SYS_CLONE, sysClone3, syscall.SYS_FORK, syscall.SYS_VFORK}
 
-// passLightly is the scheduler's main loop for a light run. Like the method pass, it runs the threads until the program
+// lightLoop is the scheduler's main loop for a light run. Like the method loop, it runs the threads until the program
 // exits.
-func (sc *scheduler) passLightly() {
-	defer func() { _ = syscall.Close(int(sc.light.notices)) }()
-	_ = syscall.PtraceDetach(sc.root.id) // if it was killed, the first notification shows that
-	for !sc.over {
-		t := sc.holder
+func (sc *scheduler) lightLoop() {
+	defer func() { _ = syscall.Close(int(sc.light.listener)) }()
+	_ = syscall.PtraceDetach(sc.procs.root.id) // if it was killed, the first notification shows that
+	for !sc.procs.finished {
+		t := sc.queue.current
 		if t == nil {
-			sc.next()
+			sc.scheduleNext()
 			continue
 		}
-		if !t.polls {
-			sc.moves++
+
+		if !t.polling {
+			sc.progress.resumes++
 		}
 		sc.setAlarm(t)
-		sc.goOn(t)
-		if sc.over || sc.holder != t {
+		sc.light.runUntilCall(t)
+		if sc.procs.finished || sc.queue.current != t {
 			continue
 		}
-		sc.calls++
-		sc.clock.pass(callTakes)
-		sc.clock.called()
-		sc.journal.call(sc, t)
-		sc.decideLightly(t)
-		sc.overdue()
-		if t == sc.holder && sc.clock.now() >= t.since+uint64(slice) && t.idles() {
-			sc.interrupt(t)
+
+		sc.progress.calls++
+		sc.clock.advance(callCost)
+		sc.clock.resetAtCall()
+		sc.journal.call(t)
+		sc.light.handle(t)
+
+		sc.queue.wakeOverdue()
+		if t == sc.queue.current && sc.clock.now() >= t.scheduledAt+uint64(timeSlice) && t.preemptible() {
+			sc.sysmon.preempt(t)
 		}
 	}
 }
 
-// goOn resumes the running thread t by answering its pending system call, and waits for its next one.
-func (sc *scheduler) goOn(t *thread) {
-	l := sc.light
-	made := !t.changed // the kernel executes the call
-	bears := t.notice != 0 && made && slices.Contains(makers, uint32(t.call()))
-	var flags, cleared uint64
-	if bears {
-		flags, cleared = sc.cloneFlags(t)
+// runUntilCall resumes the running thread t by answering its pending system call, and waits for its next one.
+func (l *lightRunner) runUntilCall(t *thread) {
+	execute := !t.regsDirty // the call was not emulated, so the kernel executes it
+	clones := t.notificationID != 0 && execute && slices.Contains(cloneCalls, uint32(t.call()))
+	// The flags are read before the call runs: clone3 has them in memory, which the thread may reuse afterwards.
+	var flags, clearTID uint64
+	if clones {
+		flags, clearTID = cloneFlags(t)
 	}
-	if t.notice != 0 {
-		l.notices.answer(t.notice, int64(t.regs.Rax), made)
+
+	if t.notificationID != 0 {
+		l.listener.answer(t.notificationID, int64(t.regs.Rax), execute)
 	}
-	t.changed, t.notice = false, 0
-	if t.exits {
-		sc.leaves(t)
+	t.regsDirty = false
+	t.notificationID = 0
+
+	if t.exiting {
+		l.awaitExit(t)
 		return
 	}
-	if bears {
-		sc.birth(t, flags, cleared)
+	if clones {
+		l.awaitNewThread(t, flags, clearTID)
 	}
-	for !sc.over {
+
+	// All other known threads are waiting in their calls, so a notification is from t or from a child process.
+	for !l.procs.finished {
 		n := l.early
 		l.early = nil
 		if n == nil {
-			n = sc.hears(-1)
+			n = l.receive(-1)
 		}
 		if n != nil && int(n.thread) == t.id {
-			t.hear(n)
+			t.loadNotification(n)
 			return
 		}
 		if n != nil {
-			sc.stranger(n)
+			l.handleUnknownThread(n)
 		}
 	}
 }
 
-// hears returns the next system call of any thread, or nil on timeout or if the program has exited.
-func (sc *scheduler) hears(within time.Duration) *notice {
-	n, ok, over := sc.light.notices.next(within)
-	sc.over = sc.over || over
+// receive returns the next system call of any thread, or nil on timeout or if the program has exited. A negative
+// timeout waits forever.
+func (l *lightRunner) receive(timeout time.Duration) *notification {
+	n, ok, exited := l.listener.next(timeout)
+	l.procs.finished = l.procs.finished || exited
 	if !ok {
 		return nil
 	}
 	return &n
 }
 
-// stranger handles a system call from a thread that the scheduler does not know, which must belong to a child process.
-// It lets the call proceed and warns that the run may not repeat.
-func (sc *scheduler) stranger(n *notice) {
-	sc.warnings.add("it started another program")
-	sc.light.notices.answer(n.id, 0, true)
+// handleUnknownThread handles a system call from a thread that the scheduler does not know, which must belong to a
+// child process. It lets the call proceed and warns that the run may not repeat.
+func (l *lightRunner) handleUnknownThread(n *notification) {
+	l.warnings.add("it started another program")
+	l.listener.answer(n.id, 0, true)
 }
 
-// hear fills in the thread's registers from a notification, as if it were traced.
-func (t *thread) hear(n *notice) {
+// loadNotification fills in the thread's registers from a notification, as if it were traced.
+func (t *thread) loadNotification(n *notification) {
 	a := n.arguments
-	t.regs = syscall.PtraceRegs{Orig_rax: uint64(n.call), Rip: n.from, Rdi: a[0], Rsi: a[1], Rdx: a[2], R10: a[3], R8: a[4], R9: a[5]}
-	t.notice = n.id
+	t.regs = syscall.PtraceRegs{Orig_rax: uint64(n.call), Rip: n.pc,
+		Rdi: a[0], Rsi: a[1], Rdx: a[2], R10: a[3], R8: a[4], R9: a[5]}
+	t.notificationID = n.id
 }
 
-// birth waits for the first system call of the thread that t has just created, and registers the new thread. That call
-// may arrive after t's own next call, and may be delayed on a busy machine.
-func (sc *scheduler) birth(t *thread, flags, cleared uint64) {
-	n := sc.hears(-1)
+// awaitNewThread waits for the first system call of the thread that t has just created, and registers the new thread.
+// That call may arrive after t's own next call, and may be delayed on a busy machine.
+func (l *lightRunner) awaitNewThread(t *thread, flags, clearTID uint64) {
+	n := l.receive(-1)
 	if n != nil && int(n.thread) == t.id {
-		sc.light.early = n
-		if !t.of.hasOthers() {
+		l.early = n
+		if !t.proc.hasUnknownThread() {
 			return // the call has failed
 		}
-		n = sc.hears(-1)
+		n = l.receive(-1)
 	}
 	if n == nil {
 		return
 	}
-	const sameProcess, clears = 0x10000, 0x200000 // CLONE_THREAD, CLONE_CHILD_CLEARTID
+
+	const sameProcess, clearsTID = 0x10000, 0x200000 // CLONE_THREAD, CLONE_CHILD_CLEARTID
 	if flags&sameProcess == 0 {
-		sc.stranger(n)
+		l.handleUnknownThread(n)
 		return
 	}
-	sc.threads++
-	born := &thread{id: int(n.thread), of: t.of, number: sc.threads}
-	if flags&clears != 0 {
-		born.cleared = cleared
+
+	l.procs.threads++
+	child := &thread{id: int(n.thread), proc: t.proc, number: l.procs.threads}
+	if flags&clearsTID != 0 {
+		child.clearTID = clearTID
 	}
-	born.hear(n)
-	t.of.add(born)
-	t.of.monitor.find(born)
-	sc.ready = append(sc.ready, born)
+	child.loadNotification(n)
+	t.proc.add(child)
+	t.proc.sysmon.identify(child)
+	l.queue.push(child)
 }
 
-// hasOthers reports whether the process has a thread that the scheduler does not know yet.
-func (p *process) hasOthers() bool {
+// hasUnknownThread reports whether the process has a thread that the scheduler does not know yet.
+func (p *process) hasUnknownThread() bool {
 	tasks, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", p.id)) // empty for a killed process
 	return slices.ContainsFunc(tasks, func(task os.DirEntry) bool {
 		return !slices.ContainsFunc(p.threads, func(t *thread) bool { return strconv.Itoa(t.id) == task.Name() })
 	})
 }
 
-// leaves waits until an exiting thread is gone.
-func (sc *scheduler) leaves(t *thread) {
+// awaitExit waits until an exiting thread is gone.
+func (l *lightRunner) awaitExit(t *thread) {
 	for nap := time.Microsecond; ; nap = min(2*nap, time.Millisecond) {
 		if s := t.state(); s == 0 || s == 'Z' || s == 'X' {
 			break
 		}
 		time.Sleep(nap)
 	}
-	sc.ended(t)
+	l.lifecycle.threadExited(t)
 }
 
-// decideLightly handles a thread's system call in a light run, as decide does in a traced one. Without ptrace, a call
+// handle takes a thread's system call in a light run, as emulator.handle does in a traced one. Without ptrace, a call
 // can be emulated or executed, but its arguments and result cannot be modified.
-func (sc *scheduler) decideLightly(t *thread) {
+func (l *lightRunner) handle(t *thread) {
 	switch call := t.call(); call {
 	case syscall.SYS_EPOLL_WAIT, syscall.SYS_EPOLL_PWAIT, sysEpollPwait2:
-		sc.clock.pass(pollTakes)
-		t.until = sc.pollEnds(t)
-		sc.lookNow(t)
-	case syscall.SYS_FUTEX, syscall.SYS_SCHED_YIELD, syscall.SYS_NANOSLEEP, syscall.SYS_CLOCK_NANOSLEEP, syscall.SYS_EXIT, sysGetrandom,
-		syscall.SYS_SCHED_GETAFFINITY, syscall.SYS_CLOCK_GETTIME, syscall.SYS_GETTIMEOFDAY, syscall.SYS_TIME, syscall.SYS_SETPRIORITY,
-		syscall.SYS_READLINKAT:
-		sc.decide(t)
-		t.toEnd, t.blocks = false, false
-	case syscall.SYS_BIND, syscall.SYS_CONNECT, syscall.SYS_ACCEPT, syscall.SYS_ACCEPT4, syscall.SYS_SENDTO, syscall.SYS_RECVFROM:
-		sc.warnings.add("it used the network")
+		l.clock.advance(pollCost)
+		t.deadline = l.poller.pollDeadline(t)
+		l.poller.pollInTracer(t)
+	case syscall.SYS_FUTEX, syscall.SYS_SCHED_YIELD, syscall.SYS_NANOSLEEP, syscall.SYS_CLOCK_NANOSLEEP,
+		syscall.SYS_EXIT, sysGetrandom, syscall.SYS_SCHED_GETAFFINITY, syscall.SYS_CLOCK_GETTIME,
+		syscall.SYS_GETTIMEOFDAY, syscall.SYS_TIME, syscall.SYS_SETPRIORITY, syscall.SYS_READLINKAT:
+		l.emulator.handle(t)
+		t.stopAtReturn, t.mayBlock = false, false
+	case syscall.SYS_BIND, syscall.SYS_CONNECT, syscall.SYS_ACCEPT, syscall.SYS_ACCEPT4,
+		syscall.SYS_SENDTO, syscall.SYS_RECVFROM:
+		l.warnings.add("it used the network")
 	}
 }
 
-// hidePath answers readlink of /proc/self/exe with a path that is the same on every machine. Libraries such as protobuf
-// read it at startup, and its length shifts all later allocations. The path is valid only in this process, so only
-// light and sealed runs get it.
-func (t *thread) hidePath() {
+// hideExecutablePath answers readlink of /proc/self/exe with a path that is the same on every machine. Libraries such
+// as protobuf read it at startup, and its length shifts all later allocations. The path is valid only in this process,
+// so only light and sealed runs get it.
+func (t *thread) hideExecutablePath() {
 	const self = "/proc/self/exe"
-	if t.of.text(t.argument(1)) == self && t.argument(3) >= uint64(len(self)) && writeMemory(t.of.id, t.argument(2), []byte(self)) {
+	if t.proc.cString(t.argument(1)) == self && t.argument(3) >= uint64(len(self)) &&
+		writeMemory(t.proc.id, t.argument(2), []byte(self)) {
 		t.answer(int64(len(self)))
 	}
 }
 
-// lookNow handles a thread's epoll wait by polling without blocking. It answers the call if a descriptor is ready, the
-// poll fails or the timeout has expired, and otherwise deschedules the thread.
-func (sc *scheduler) lookNow(t *thread) {
-	n, err := pollNow(t.of.id, int(t.argument(0)), t.argument(1), int(t.argument(2)))
-	if e := syscall.Errno(0); errors.As(err, &e) && e != syscall.EINTR {
-		n = -int64(e)
-	}
-	if n != 0 || t.until != 0 && t.until <= sc.clock.now() {
-		t.until, t.polls = 0, false
-		t.answer(n)
-		return
-	}
-	t.polls, t.seen = true, sc.moves
-	sc.wait(t.until)
-}
+// installListener asks the kernel to report system calls without ptrace. ok is false if that is not supported.
+func (m *image) installListener() (n notifyFD, ok bool, err error) {
+	const setFilter, newListener, waitKillable = 1, 1 << 3, 1 << 5 // signals do not interrupt the wait
 
-// listenLightly asks the kernel to report system calls without ptrace. It returns nil if that is not supported.
-func (m *image) listenLightly() (*light, error) {
-	const setFilter, newListener, onlyKilled = 1, 1 << 3, 1 << 5 // signals do not interrupt the wait
-	input, err := takeDescriptor(m.in.id, 0)                     // tried first, since a filter cannot be removed
+	// The tracer has to copy the listener's descriptor. It tries that on another descriptor first, since a filter
+	// cannot be removed.
+	input, err := takeDescriptor(m.in.id, 0)
 	if err != nil {
-		return nil, nil
+		return 0, false, nil
 	}
 	_ = syscall.Close(input)
+
 	at, err := m.writeFilter(lightFilter())
 	if err != nil {
-		return nil, err
+		return 0, false, err
 	}
-	listener, err := m.in.call(sysSeccomp, setFilter, newListener|onlyKilled, at)
+	listener, err := m.in.call(sysSeccomp, setFilter, newListener|waitKillable, at)
 	if err != nil {
-		return nil, nil // an older kernel: fall back to tracing
+		return 0, false, nil // an older kernel: fall back to tracing
 	}
+
 	fd, err := takeDescriptor(m.in.id, int(listener))
 	if err != nil {
-		return nil, err
+		return 0, false, err
 	}
 	_, err = m.in.call(syscall.SYS_CLOSE, listener)
-	return &light{notices: notices(fd)}, err
+	return notifyFD(fd), true, err
 }

@@ -14,11 +14,16 @@ import (
 // data is for a call that the scheduler does not intercept.
 const observerOnly = 1
 
-// observation is the state of Options.Observer.
+// observation shows Options.Observer the system calls that it has selected.
 type observation struct {
+	progress *progress
+	files    *fileClock
+
 	observer Observer
-	calls    []CallFilter
-	waiting  map[*thread]bool // threads that are stopped before a call that the observer has yet to see
+	// calls is the result of Observer.Calls.
+	calls []CallFilter
+	// waiting is the set of threads that are stopped before a call that the observer has yet to see.
+	waiting map[*thread]bool
 }
 
 // Call is a system call that the program is about to make, as passed to Observer.Observe.
@@ -28,7 +33,7 @@ type Call struct {
 	// Process and Thread are the caller's IDs in /proc.
 	Process, Thread int
 
-	sc *scheduler
+	by *observation
 	t  *thread
 }
 
@@ -44,7 +49,7 @@ func (c *Call) Answer(result int64) { c.t.answer(result) }
 
 // ChangedFiles tells the scheduler that the observer itself has changed files, so that the program sees the same file
 // times in every run.
-func (c *Call) ChangedFiles() { c.sc.files.opened = true }
+func (c *Call) ChangedFiles() { c.by.files.maybeChanged = true }
 
 // Kill kills the caller's process. The call is not executed.
 func (c *Call) Kill() {
@@ -54,11 +59,12 @@ func (c *Call) Kill() {
 
 // After arranges for f to be called with the call's result, which is a negated errno if it failed.
 func (c *Call) After(f func(result int64)) {
-	t, next := c.t, c.t.after
-	if !t.toEnd {
-		next = func() { c.sc.stepped = true }
+	t, next := c.t, c.t.onReturn
+	// If only the observer needs the stop at the return, it must not affect the schedule.
+	if !t.stopAtReturn {
+		next = func() { c.by.progress.invisibleStop = true }
 	}
-	t.toEnd, t.after = true, func() {
+	t.stopAtReturn, t.onReturn = true, func() {
 		f(int64(t.regs.Rax))
 		if next != nil {
 			next()
@@ -69,10 +75,10 @@ func (c *Call) After(f func(result int64)) {
 // Stack returns the names of the Go functions that are making the call, innermost first. Inlined functions are missing.
 func (c *Call) Stack() (names []string) {
 	const deepest = 64
-	p := c.t.of
+	p := c.t.proc
 	table := p.functions()
-	for frame := c.t.regs.Rbp; table != nil && frame != 0 && len(names) < deepest; frame = p.pointer(frame) {
-		name := table.nameAt(p.pointer(frame+8) - 1) // the return address follows the saved frame pointer
+	for frame := c.t.regs.Rbp; table != nil && frame != 0 && len(names) < deepest; frame = p.word(frame) {
+		name := table.nameAt(p.word(frame+8) - 1) // the return address follows the saved frame pointer
 		if name == "" {
 			break
 		}
@@ -87,28 +93,33 @@ func (o *observation) install(m *image) error {
 	if o.observer == nil {
 		return nil
 	}
-	if o.calls, o.waiting = o.observer.Calls(), map[*thread]bool{}; len(o.calls) > most {
+	o.calls = o.observer.Calls()
+	o.waiting = map[*thread]bool{}
+	if len(o.calls) > most {
 		return fmt.Errorf("the observer has %d call filters, at most %d are allowed", len(o.calls), most)
 	}
+
+	// For each CallFilter, the program compares the call's number and then the masked argument.
 	const nr, architecture, arguments, amd64, and = 0, 4, 16, 0xc000003e, 0x54
 	var p []byte
 	add := func(code uint16, yes, no uint8, k uint32) {
 		p = binary.LittleEndian.AppendUint16(p, code)
 		p = binary.LittleEndian.AppendUint32(append(p, yes, no), k)
 	}
-	add(load, 0, 0, architecture)
-	add(jumpIfEqual, 1, 0, amd64)
-	add(end, 0, 0, allow)
+
+	add(bpfLoad, 0, 0, architecture)
+	add(bpfJumpIfEqual, 1, 0, amd64)
+	add(bpfReturn, 0, 0, retAllow)
 	for _, f := range o.calls {
-		add(load, 0, 0, nr)
-		add(jumpIfEqual, 0, 4, f.Number)
-		add(load, 0, 0, arguments+8*uint32(f.Arg))
+		add(bpfLoad, 0, 0, nr)
+		add(bpfJumpIfEqual, 0, 4, f.Number)
+		add(bpfLoad, 0, 0, arguments+8*uint32(f.Arg))
 		add(and, 0, 0, f.Mask)
-		add(jumpIfEqual, 0, 1, f.Value)
-		add(end, 0, 0, retTrace|observerOnly)
+		add(bpfJumpIfEqual, 0, 1, f.Value)
+		add(bpfReturn, 0, 0, retTrace|observerOnly)
 	}
-	add(end, 0, 0, allow)
-	return m.listen(p)
+	add(bpfReturn, 0, 0, retAllow)
+	return m.installFilter(p)
 }
 
 // claims records whether the observer wants to see the system call that t is about to make. It reports whether the call
@@ -119,26 +130,27 @@ func (o *observation) claims(t *thread) bool {
 	}) {
 		return false
 	}
+
 	o.waiting[t] = true
 	if data, _ := syscall.PtraceGetEventMsg(t.id); data != observerOnly {
 		return false
 	}
-	t.blocks = t.toEnd // the thread is repeating a call in which it was blocked; see interrupted
+	t.mayBlock = t.stopAtReturn // the thread is repeating a call in which it was blocked; see handleWatchdogStop
 	return true
 }
 
 // showCall passes the system call of a thread that is about to resume to the Observer, if the Observer's filters
 // selected it. A call that the scheduler has already answered is not passed on.
-func (sc *scheduler) showCall(t *thread) {
-	o := &sc.observation
+func (o *observation) showCall(t *thread) {
 	if !o.waiting[t] {
 		return
 	}
 	delete(o.waiting, t)
-	if int64(t.call()) < 0 {
+	if int64(t.call()) < 0 { // see thread.answer
 		return
 	}
-	c := &Call{Number: t.call(), Process: t.of.id, Thread: t.id, sc: sc, t: t}
+
+	c := &Call{Number: t.call(), Process: t.proc.id, Thread: t.id, by: o, t: t}
 	for i := range c.Args {
 		c.Args[i] = t.argument(i)
 	}

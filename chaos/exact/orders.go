@@ -2,58 +2,71 @@
 
 package exact
 
-import (
-	"math/rand/v2"
-	"slices"
-	"time"
-)
+import "math/rand/v2"
 
-// orders lets the seed choose among the schedules that a busy machine could produce. Without it, seeds change little,
-// because Go's run queues keep their order.
+// orders holds the seed's random choices among the schedules that a busy machine could produce (Options.Orders). The
+// explorer carries them out. Without them, seeds change little, because Go's run queues keep their order.
 type orders struct {
-	rand *rand.Rand // nil for the default schedule
-	// rare is n if one in n system calls preempts its goroutine. 0 means that none does.
-	rare int
-	// busy is n if one in n preemptions lets time pass for all threads, as on a loaded machine.
-	busy int
-	made int // number of choices that changed the order
-	most int // limit on choices; 0 for no limit, negative for no choices
-	// near bounds the random delay until a clock read becomes a preemption point. The delay is readTakes/2 << n, for a
-	// random n below near.
-	near     int
-	next     bool   // preempt the next goroutine that a thread enters
-	quit     bool   // Options.Quit: at the last choice, dump the delayed goroutine first
-	dumpNext bool   // Options.Next: first dump the goroutine that runs in place of the delayed one
-	seek     bool   // waiting for a thread to enter the goroutine to dump
-	lost     uint64 // address of the delayed goroutine's g while seeking another, or 0
+	// rand is the source of the choices. It is nil for the default schedule.
+	rand *rand.Rand
+	// callOdds is n if one in n system calls preempts its goroutine. 0 means that none does.
+	callOdds int
+	// visibleOdds is n if one in n preemptions lets time pass for all threads, as on a loaded machine.
+	visibleOdds int
+	// made counts the choices that departed from the default schedule.
+	made int
+	// limit is Options.Choices: 0 for no limit, and negative for no choices.
+	limit int
+	// alarmDoublings bounds the random delay until a clock read becomes a preemption point. The delay is readCost/2 <<
+	// n, for a random n below alarmDoublings.
+	alarmDoublings int
+	// preemptNext is set if the next goroutine that a thread enters is to be preempted.
+	preemptNext bool
+	// dumpDelayed is Options.Quit: the last choice dumps all stacks, the delayed goroutine's first.
+	dumpDelayed bool
+	// dumpNext is Options.Next: that dump begins with the goroutine that runs in place of the delayed one.
+	dumpNext bool
+	// seeking is set while the dump waits for a thread to enter the goroutine that it is to show first.
+	seeking bool
+	// delayedG is the address of the delayed goroutine's g while the dump waits for any other goroutine, or 0.
+	delayedG uint64
 
-	seed   uint64 // of the run, or of the current test
-	paused bool   // changes of the schedule are suspended
+	// seed is the seed of the run, or of the current test.
+	seed uint64
+	// paused is set while no choices are made: before a test begins, and while goroutines are listed.
+	paused bool
 	// processors is the number of CPUs that the program sees. With several, other goroutines can run while a thread is
 	// delayed.
-	processors       int
-	looks            int // number of calls of sooner that could choose an early alarm
+	processors int
+	// alarmChoices counts the calls of earlyAlarm that could choose an early alarm.
+	alarmChoices     int
 	breakpointPolicy breakpointPolicy
-	ranks            map[uint64]uint64 // random priority by address of the goroutine's g (ranks.go)
-	delays           delays
+	// ranks maps the address of a goroutine's g to its random priority (ranks.go).
+	ranks  map[uint64]uint64
+	delays delays
 }
 
 // newOrders chooses where a seed preempts: at system calls, at breakpoints, or at both. Either kind can hide bugs that
 // the other finds.
-func newOrders(asked Options) orders {
-	random := rand.New(rand.NewPCG(asked.Seed, mix(asked.Seed)))
-	o := orders{rand: random, rare: 2 << random.IntN(4), busy: 2 << random.IntN(4), near: 1 + random.IntN(12),
-		processors: 1 + min(random.IntN(4), 1), seed: asked.Seed, most: asked.Choices, quit: asked.Quit, dumpNext: asked.Next,
-		delays: newDelays(asked.Seed)}
-	if asked.Seed%4 == 1 { // rotate, so that a short search covers all kinds
+func newOrders(options Options) orders {
+	random := rand.New(rand.NewPCG(options.Seed, mix(options.Seed)))
+	o := orders{rand: random, callOdds: 2 << random.IntN(4), visibleOdds: 2 << random.IntN(4),
+		alarmDoublings: 1 + random.IntN(12), processors: 1 + min(random.IntN(4), 1), seed: options.Seed,
+		limit: options.Choices, dumpDelayed: options.Quit, dumpNext: options.Next, delays: newDelays(options.Seed)}
+
+	// The strategy rotates with the seed, so that a short search covers all of them. Seeds 1, 5, 9, ... preempt only at
+	// system calls, even seeds only at breakpoints, and the others at both.
+	if options.Seed%4 == 1 {
 		return o
 	}
 	o.breakpointPolicy = newBreakpointPolicy(random)
-	if asked.Seed%2 == 0 {
-		o.rare, o.processors = 0, 2<<random.IntN(3)
+	if options.Seed%2 == 0 {
+		o.callOdds = 0
+		o.processors = 2 << random.IntN(3)
 	}
-	if asked.Seed%8 == 4 {
-		o.breakpointPolicy, o.processors = rankedPolicy, 8
+	if options.Seed%8 == 4 {
+		o.breakpointPolicy = rankedPolicy
+		o.processors = 8
 	}
 	return o
 }
@@ -63,127 +76,78 @@ func (o *orders) restart(seed uint64) {
 	if o.rand != nil {
 		o.rand = rand.New(rand.NewPCG(seed, mix(seed)))
 	}
-	o.seed, o.paused, o.looks, o.next, o.delays.spent, o.ranks = seed, false, 0, false, 0, nil
+	o.seed = seed
+	o.paused = false
+	o.alarmChoices = 0
+	o.preemptNext = false
+	o.delays.spent = 0
+	o.ranks = nil
 }
 
-// over reports whether the seed can no longer change the schedule: Options.Orders is off, choices are paused, or their
-// limit is reached.
-func (o *orders) over() bool { return o.rand == nil || o.paused || o.most != 0 && o.made >= o.most }
+// disabled reports whether the seed can no longer change the schedule: Options.Orders is off, choices are paused, or
+// their limit is reached.
+func (o *orders) disabled() bool {
+	return o.rand == nil || o.paused || (o.limit != 0 && o.made >= o.limit)
+}
 
-// choose counts one departure from the default schedule. loses is the thread that is delayed, and goes is the thread
-// that runs instead, or nil if that is not known yet. At the last permitted choice, it arranges the stack dump that
-// Options.Quit or Options.Next asks for.
-func (o *orders) choose(loses, goes *thread) {
+// countChoice counts one departure from the default schedule. delayed is the thread that has to wait, and next is the
+// thread that runs instead, or nil if that is not known yet. At the last permitted choice, it arranges the stack dump
+// that Options.Quit or Options.Next asks for.
+func (o *orders) countChoice(delayed, next *thread) {
 	o.made++
+
+	// A thread on g0 runs no goroutine, so its dump has to wait until it enters one.
 	switch {
-	case o.made != o.most:
-	case o.quit && loses.of.enters() != nil && loses.schedules(): // then its next goroutine is the one delayed
-		o.seek, o.lost = true, 0
-		loses.of.guard()
-	case o.quit:
-		loses.dump()
-	case o.dumpNext && goes != nil && goes.of.enters() != nil && goes.schedules():
-		o.seek, o.lost = true, 0
-		goes.of.guard()
-	case o.dumpNext && goes != nil:
-		goes.dump()
-	case o.dumpNext && loses.of.enters() != nil:
-		o.seek, o.lost = true, loses.goroutine()
-		loses.of.guard()
+	case o.made != o.limit:
+	case o.dumpDelayed && delayed.proc.switchPoints() != nil && delayed.onG0():
+		o.seeking = true
+		o.delayedG = 0
+		delayed.proc.trapNextSwitch()
+	case o.dumpDelayed:
+		delayed.dumpStacks()
+	case o.dumpNext && next != nil && next.proc.switchPoints() != nil && next.onG0():
+		o.seeking = true
+		o.delayedG = 0
+		next.proc.trapNextSwitch()
+	case o.dumpNext && next != nil:
+		next.dumpStacks()
+	case o.dumpNext && delayed.proc.switchPoints() != nil:
+		o.seeking = true
+		o.delayedG = delayed.goroutine()
+		delayed.proc.trapNextSwitch()
 	}
 }
 
-// denseLooks limits early alarms: after this many calls, orders.sooner chooses one in only half of its calls. A loop
-// that reads the clock until a deadline would otherwise stop every few virtual microseconds.
-const denseLooks = 1 << 12
+// denseAlarms limits early alarms: after this many calls, orders.earlyAlarm chooses one in only half of its calls. A
+// loop that reads the clock until a deadline would otherwise stop every few virtual microseconds.
+const denseAlarms = 1 << 12
 
-// sooner returns either at or a random earlier time. at is the alarm: the virtual time from which a clock read stops
-// the running thread. An earlier alarm makes a clock read an extra preemption point.
-func (o *orders) sooner(now, at uint64) uint64 {
-	const soonest = readTakes / 2
-	if o.over() || o.rare == 0 {
+// earlyAlarm returns either at or a random earlier time. at is the alarm: the virtual time from which a clock read
+// stops the running thread. An earlier alarm makes a clock read an extra preemption point.
+func (o *orders) earlyAlarm(now, at uint64) uint64 {
+	const soonest = readCost / 2
+	if o.disabled() || o.callOdds == 0 {
 		return at
 	}
-	if o.looks++; o.looks > denseLooks && o.rand.IntN(2) == 0 {
+	o.alarmChoices++
+	if o.alarmChoices > denseAlarms && o.rand.IntN(2) == 0 {
 		return at
 	}
-	return min(at, now+soonest<<o.rand.IntN(o.near))
-}
-
-// shake is called before a thread's system call. At random, it delays the thread or preempts its goroutine; if the
-// thread is in Go's scheduler, it may preempt the next goroutine that it enters. It reports whether the call has been
-// postponed until the thread is scheduled again.
-func (sc *scheduler) shake(t *thread) bool {
-	o := &sc.orders
-	if o.over() || o.rare == 0 || o.rand.IntN(o.rare) != 0 || t == t.of.monitor.thread {
-		return false
-	}
-	if o.processors > 1 && o.rand.IntN(4) != 0 {
-		t.first = func() { sc.decide(t) }
-		sc.hold(t, longestHold)
-		return true
-	}
-	if o.rand.IntN(2) == 0 && t.of.enters() != nil && t.schedules() {
-		o.next = true
-		t.of.guard()
-		return false
-	}
-	t.first = func() { sc.decide(t) }
-	sc.disturb(t)
-	return true
-}
-
-// An injected delay of a thread lasts shortestHold << n, for a random n below longestHold: from 16 µs to 33 ms. It is
-// shorter if the seed's delay budget does not cover it (delays.go).
-const shortestHold, longestHold = 16 * time.Microsecond, 12 // longestHold is an exponent of 2
-
-// hold delays a thread for a random virtual time below shortestHold << doublings, as the kernel of a busy machine
-// might. If the budget does not allow that, or the thread has a rank, it is delayed only while other threads can run.
-func (sc *scheduler) hold(t *thread, doublings int) {
-	sc.orders.choose(t, nil)
-	if sc.orders.quit && sc.orders.over() { // dump at once
-		sc.ready, sc.holder = slices.Insert(sc.ready, 0, t), nil
-		return
-	}
-	sc.bookDelays()
-	span := shortestHold << longestHold
-	if t.rank == 0 {
-		span = shortestHold << sc.orders.rand.IntN(doublings)
-	}
-	t.held, t.briefly = true, t.rank != 0 || !sc.orders.delays.affords(span)
-	if t.briefly {
-		span = min(span, sc.orders.delays.brief())
-	}
-	sc.wait(sc.clock.now() + uint64(span))
-}
-
-// disturb makes Go's sysmon preempt the goroutine of the running thread t at its next function call, so that other
-// goroutines run first.
-func (sc *scheduler) disturb(t *thread) {
-	sc.orders.choose(t, nil)
-	sc.ready = slices.Insert(sc.ready, 0, t)
-	sc.holder = nil
-	sc.bookDelays()
-	o := &sc.orders
-	turns := 2 + o.rand.IntN(2) // one turn sees the goroutine, the next that it is still running
-	span := time.Duration(turns) * slice
-	seen := o.rand.IntN(o.busy) == 0 && t.of.monitor.thread != nil && o.delays.affords(span)
-	if seen {
-		o.delays.take(span)
-	}
-	sc.watch(t.of, turns, slice, !seen)
+	return min(at, now+soonest<<o.rand.IntN(o.alarmDoublings))
 }
 
 // pick chooses the thread that runs next, and returns its index in ready. That is 0 by default, and random while the
 // seed may change the schedule.
 func (o *orders) pick(ready []*thread) int {
-	if o.over() || len(ready) == 1 || ready[0].of.monitor.thread == ready[0] {
+	// Sysmon keeps its place at the head of the queue.
+	if o.disabled() || len(ready) == 1 || ready[0].proc.sysmon.thread == ready[0] {
 		return 0
 	}
+
 	i := o.rand.IntN(len(ready))
 	if i != 0 {
-		o.choose(ready[0], ready[i])
-		if o.quit && o.over() { // dump at once: the program may exit before its turn
+		o.countChoice(ready[0], ready[i])
+		if o.dumpDelayed && o.disabled() { // dump at once: the program may exit before its turn
 			return 0
 		}
 	}

@@ -15,14 +15,19 @@ const (
 	lastPort  = 31999
 )
 
+// portNumbers maps between the virtual ports that the program sees and the kernel's real ports.
 type portNumbers struct {
-	next     uint16
-	seen     map[uint16]uint16 // virtual port by real port
-	real     map[uint16]uint16 // real port by virtual port
-	demanded map[uint16]bool   // the program asked for this port explicitly
-	// known is the set of ports that the program has bound, or that were already checked for a listener outside the
+	// next is the virtual port that was assigned last. The seed chooses its initial value.
+	next uint16
+	// virtual maps a real port to its virtual port.
+	virtual map[uint16]uint16
+	// real maps a virtual port to its real port.
+	real map[uint16]uint16
+	// explicit is the set of ports that the program has asked for by number. They are not translated.
+	explicit map[uint16]bool
+	// checked is the set of ports that the program has bound, or that were already checked for a listener outside the
 	// run.
-	known map[uint16]bool
+	checked map[uint16]bool
 	// owner maps a real port to the socket that got it from bind, so that a later connect on that socket keeps its
 	// virtual port.
 	owner map[uint16]socket
@@ -32,116 +37,130 @@ type portNumbers struct {
 type socket struct{ process, fd int }
 
 func newPortNumbers(seed uint64) portNumbers {
-	return portNumbers{next: uint16(firstPort + mix(seed)%(lastPort-firstPort)), seen: map[uint16]uint16{}, real: map[uint16]uint16{},
-		demanded: map[uint16]bool{}, known: map[uint16]bool{}, owner: map[uint16]socket{}}
+	return portNumbers{next: uint16(firstPort + mix(seed)%(lastPort-firstPort)),
+		virtual: map[uint16]uint16{}, real: map[uint16]uint16{},
+		explicit: map[uint16]bool{}, checked: map[uint16]bool{}, owner: map[uint16]socket{}}
 }
 
-// choose assigns the next virtual port number to a port that the kernel has just chosen.
-func (p *portNumbers) choose(real uint16) uint16 {
+// allocate assigns the next virtual port number to a port that the kernel has just chosen.
+func (p *portNumbers) allocate(real uint16) uint16 {
 	for {
 		p.next++
 		if p.next > lastPort {
 			p.next = firstPort
 		}
-		if !p.demanded[p.next] {
+		if !p.explicit[p.next] {
 			break
 		}
 	}
-	p.seen[real], p.real[p.next] = p.next, real
+	p.virtual[real] = p.next
+	p.real[p.next] = real
 	return p.next
 }
 
-// show returns the port number that the program sees for a real port. It assigns a virtual number to a new port, unless
-// the program asked for that port explicitly.
-func (p *portNumbers) show(real uint16) uint16 {
-	if seen, ok := p.seen[real]; ok {
-		return seen
+// toVirtual returns the port number that the program sees for a real port. It assigns a virtual number to a new port,
+// unless the program asked for that port explicitly.
+func (p *portNumbers) toVirtual(real uint16) uint16 {
+	if virtual, ok := p.virtual[real]; ok {
+		return virtual
 	}
-	if real == 0 || p.demanded[real] {
+	if real == 0 || p.explicit[real] {
 		return real
 	}
-	return p.choose(real)
+	return p.allocate(real)
 }
 
-// find returns the real port for a port number that the program uses. A number that is not virtual is returned
-// unchanged, and recorded in p.demanded.
-func (p *portNumbers) find(seen uint16) uint16 {
-	if real, ok := p.real[seen]; ok {
+// toReal returns the real port for a port number that the program uses. A number that is not virtual is returned
+// unchanged, and recorded in p.explicit.
+func (p *portNumbers) toReal(virtual uint16) uint16 {
+	if real, ok := p.real[virtual]; ok {
 		return real
 	}
-	p.demanded[seen] = true
-	return seen
+	p.explicit[virtual] = true
+	return virtual
 }
 
-// names handles bind, connect or sendto, whose socket address is at the address at. It replaces a virtual port by the
-// real one for the duration of the call, and detects communication with programs outside the run. A sealed run has no
-// virtual ports (see assignPort).
-func (sc *scheduler) names(t *thread, at, size uint64) {
-	port, here, ok := sc.portAt(t, at)
-	if ok && sc.sealed {
+// handleAddress handles bind, connect or sendto, whose socket address is at the address at. It replaces a virtual port
+// by the real one for the duration of the call, and detects communication with programs outside the run. A sealed run
+// has no virtual ports (see assignPort).
+func (nw *network) handleAddress(t *thread, at, size uint64) {
+	port, local, ok := portAt(t, at)
+	if ok && nw.mode.sealed {
 		if t.call() != syscall.SYS_SENDTO {
-			sc.assignPort(t)
+			nw.assignPort(t)
 		}
 		return
 	}
-	sc.listens = sc.listens || t.call() == syscall.SYS_BIND
+
+	nw.listens = nw.listens || t.call() == syscall.SYS_BIND
 	if !ok {
-		sc.namesPath(t, at, size)
+		nw.handleUnixAddress(t, at, size)
 		return
 	}
+
 	call := t.call()
 	if port != 0 {
-		if (here || call == syscall.SYS_BIND) && sc.neighbourAt(t, port) {
-			sc.meetNeighbour()
+		if (local || call == syscall.SYS_BIND) && nw.hasLocalPeer(t, port) {
+			nw.external.noteLocalPeer()
 		}
-		sc.setPort(t, at, sc.ports.find(port))
+		setPort(t, at, nw.ports.toReal(port))
 	}
-	abroad, outside := call != syscall.SYS_BIND && !here, sc.idle.outside
-	if sc.network.private {
-		sc.network.reachedOut, abroad = sc.network.reachedOut || !here, false
+
+	// Another host answers in real time. A private network reaches none, so there the attempt is only recorded.
+	remote, wasRealTime := call != syscall.SYS_BIND && !local, nw.external.realTimeIdle
+	if nw.private {
+		nw.reachedOut = nw.reachedOut || !local
+		remote = false
 	}
-	sc.idle.outside = outside || abroad
-	t.toEnd, t.after = true, func() {
-		sc.setPort(t, at, port)
+	nw.external.realTimeIdle = wasRealTime || remote
+
+	t.stopAtReturn, t.onReturn = true, func() {
+		setPort(t, at, port)
 		switch {
-		case abroad && unreachable(-int64(t.regs.Rax)):
-			sc.idle.outside = outside
-		case abroad:
-			sc.warnings.add("it talked to another host")
+		case remote && unreachable(-int64(t.regs.Rax)):
+			nw.external.realTimeIdle = wasRealTime
+		case remote:
+			nw.warnings.add("it talked to another host")
 		}
-		if call == syscall.SYS_CONNECT || call == syscall.SYS_BIND && port == 0 {
-			sc.learn(t)
+		if call == syscall.SYS_CONNECT || (call == syscall.SYS_BIND && port == 0) {
+			nw.mapEphemeralPort(t)
 		}
 	}
 }
 
 // unreachable reports whether connect or sendto failed locally, without contacting another host.
 func unreachable(e int64) bool {
-	return slices.Contains([]syscall.Errno{syscall.ENETUNREACH, syscall.EADDRNOTAVAIL, syscall.EAFNOSUPPORT, syscall.EINVAL, syscall.EACCES, syscall.EPERM}, syscall.Errno(e))
+	return slices.Contains([]syscall.Errno{syscall.ENETUNREACH, syscall.EADDRNOTAVAIL, syscall.EAFNOSUPPORT,
+		syscall.EINVAL, syscall.EACCES, syscall.EPERM}, syscall.Errno(e))
 }
 
-// learn assigns a virtual number to the port that the kernel chose for a socket in bind or connect.
-func (sc *scheduler) learn(t *thread) {
-	result, owner, binds := t.regs, socket{t.of.id, int(t.argument(0))}, t.call() == syscall.SYS_BIND
+// mapEphemeralPort assigns a virtual number to the port that the kernel chose for a socket in bind or connect.
+func (nw *network) mapEphemeralPort(t *thread) {
+	result, owner, binds := t.regs, socket{t.proc.id, int(t.argument(0))}, t.call() == syscall.SYS_BIND
 	if int64(result.Rax) < 0 && syscall.Errno(-result.Rax) != syscall.EINPROGRESS {
 		return
 	}
 	if !binds {
-		t.of.connected(t.argument(0))
+		t.proc.addConnection(t.argument(0))
 	}
+
+	// Only getsockname tells which port the kernel chose. So the thread makes that call before it goes on, and then
+	// gets the result of its own call back.
 	const size = scratchArea + 128
-	_ = writeMemory(t.of.id, size, []byte{128, 0, 0, 0})
-	ask := result
-	ask.Orig_rax, ask.Rsi, ask.Rdx = syscall.SYS_GETSOCKNAME, scratchArea, size
-	t.repeat(ask, func() {
-		t.toEnd = true
-		t.after = func() {
-			if port, _, ok := sc.portAt(t, scratchArea); ok && (binds || sc.ports.owner[port] != owner) {
-				delete(sc.ports.owner, port)
+	_ = writeMemory(t.proc.id, size, []byte{128, 0, 0, 0})
+	getsockname := result
+	getsockname.Orig_rax = syscall.SYS_GETSOCKNAME
+	getsockname.Rsi = scratchArea
+	getsockname.Rdx = size
+	t.repeat(getsockname, func() {
+		t.stopAtReturn = true
+		t.onReturn = func() {
+			if port, _, ok := portAt(t, scratchArea); ok && (binds || nw.ports.owner[port] != owner) {
+				delete(nw.ports.owner, port)
 				if binds {
-					sc.ports.owner[port] = owner
+					nw.ports.owner[port] = owner
 				}
-				sc.ports.choose(port)
+				nw.ports.allocate(port)
 			}
 			t.regs = result
 			t.answer(int64(result.Rax))
@@ -151,39 +170,40 @@ func (sc *scheduler) learn(t *thread) {
 
 // rewritePort handles a call that writes a socket address to at, such as accept or getsockname. After the call it
 // replaces the real port by the virtual one.
-func (sc *scheduler) rewritePort(t *thread, at uint64) {
-	if at == 0 || sc.sealed {
+func (nw *network) rewritePort(t *thread, at uint64) {
+	if at == 0 || nw.mode.sealed {
 		return
 	}
-	t.toEnd = true
-	t.after = func() {
+	t.stopAtReturn = true
+	t.onReturn = func() {
 		if int64(t.regs.Rax) < 0 {
 			return
 		}
-		if port, _, ok := sc.portAt(t, at); ok {
+		if port, _, ok := portAt(t, at); ok {
 			if t.call() == syscall.SYS_ACCEPT || t.call() == syscall.SYS_ACCEPT4 {
-				sc.accepted(t, port)
+				nw.noteAccept(t, port)
 			}
-			sc.setPort(t, at, sc.ports.show(port))
+			setPort(t, at, nw.ports.toVirtual(port))
 		}
 	}
 }
 
-// accepted records a connection that the thread has accepted from the given real port. If the port is not one of the
+// noteAccept records a connection that the thread has accepted from the given real port. If the port is not one of the
 // program's and the network is not private, it notes that the peer is outside the run.
-func (sc *scheduler) accepted(t *thread, port uint16) {
-	t.of.connected(t.regs.Rax)
-	if _, ours := sc.ports.seen[port]; !ours && !sc.ports.demanded[port] && !sc.network.private {
-		sc.meetNeighbour()
+func (nw *network) noteAccept(t *thread, port uint16) {
+	t.proc.addConnection(t.regs.Rax)
+	if _, ours := nw.ports.virtual[port]; !ours && !nw.ports.explicit[port] && !nw.private {
+		nw.external.noteLocalPeer()
 	}
 }
 
 // portAt reads the port from a socket address, and reports whether the address is local. ok is false if it has no port.
-func (sc *scheduler) portAt(t *thread, at uint64) (port uint16, here, ok bool) {
+func portAt(t *thread, at uint64) (port uint16, local, ok bool) {
 	var address [28]byte // struct sockaddr_in6
-	if !readMemory(t.of.id, at, address[:2]) {
+	if !readMemory(t.proc.id, at, address[:2]) {
 		return 0, false, false
 	}
+
 	size := 8
 	switch binary.LittleEndian.Uint16(address[:]) {
 	case syscall.AF_INET:
@@ -192,12 +212,15 @@ func (sc *scheduler) portAt(t *thread, at uint64) (port uint16, here, ok bool) {
 	default:
 		return 0, false, false
 	}
-	ok = readMemory(t.of.id, at, address[:size])
+
+	ok = readMemory(t.proc.id, at, address[:size])
 	return binary.BigEndian.Uint16(address[2:]), loopback(address[:]), ok
 }
 
-func (sc *scheduler) setPort(t *thread, at uint64, port uint16) {
-	_ = writeMemory(t.of.id, at+2, binary.BigEndian.AppendUint16(nil, port)) // a read-only address holds a port that the program chose itself
+// setPort overwrites the port in the socket address at the address at. A failure is ignored: a read-only address holds
+// a port that the program chose itself.
+func setPort(t *thread, at uint64, port uint16) {
+	_ = writeMemory(t.proc.id, at+2, binary.BigEndian.AppendUint16(nil, port))
 }
 
 // loopback reports whether an address is on this machine only.
@@ -207,5 +230,5 @@ func loopback(address []byte) bool {
 	}
 	ip := [16]byte(address[8:24])
 	mapped := [12]byte{10: 0xff, 11: 0xff}
-	return ip == [16]byte{} || ip == [16]byte{15: 1} || [12]byte(ip[:12]) == mapped && ip[12] == 127
+	return ip == [16]byte{} || ip == [16]byte{15: 1} || ([12]byte(ip[:12]) == mapped && ip[12] == 127)
 }

@@ -4,193 +4,124 @@ package exact
 
 import (
 	"slices"
-	"sync/atomic"
 	"syscall"
-	"time"
 )
 
-// scheduler runs one thread of the program at a time, called the holder. When the holder blocks, by default the thread
-// that has been runnable longest runs next. So the order depends only on the seed and the threads' own actions.
+// scheduler is the main loop of a run. It resumes one thread of the program at a time, waits for its next stop, and
+// passes the stop to the part that handles it (parts.go). By default the thread that has been runnable longest runs
+// next, so the order depends only on the seed and the threads' own actions.
 type scheduler struct {
-	clock         *clock
-	seed          uint64
-	root          *process
-	processes     []*process
-	holder        *thread
-	ready         []*thread // runnable threads, in the order in which they became so
-	waiting       []*thread // threads in emulated waits, in the order in which they began
-	blockedInCall []*thread // blocked in the kernel until another thread or an external event wakes them
-	setxidPending []*thread // have yet to receive sigSetxid
-	moves         uint64    // number of times that a thread was resumed
-	idle          idle
-	ports         portNumbers
-	// places is set if address randomisation could not be disabled, so that the scheduler chooses the addresses of
-	// mappings (places.go).
-	places   bool
-	starts   uint64 // number of programs started
-	over     bool
-	threads  int // number of threads created
-	journal  journal
-	calls    int64
-	warnings warnings
-	// stepped is set if the running thread's last stop was invisible to the program, such as a stop by the watchdog,
-	// and so must not affect the schedule or the clock.
-	stepped bool
-	running atomic.Pointer[thread] // for the watchdog: scheduler.holder, or nil while the next one is chosen
-	// turns is incremented whenever a thread is resumed, so that the watchdog can tell whether there was a stop since
-	// it last looked.
-	turns     atomic.Uint64
-	spins     spinner
-	orders    orders
-	delivered [65]atomic.Uint32 // signals delivered to the root process, by number
-
-	light      *light // nil: the program is traced
-	wantsLight bool
-
-	sealed bool
-	tcp    *tcpWatch // nil unless the run is sealed
-
-	fakePID  bool
-	observes bool            // observe the calls in observedCalls
-	inARow   int             // observed calls since the last intercepted one
-	paths    map[string]bool // the names of the program's Unix sockets
-	input    string          // the file behind the program's standard input
-
-	inherited []string // the files that the program inherited at its start
-	listens   bool     // the program has bound a socket
-	files     fileClock
-	network   network
-	hang      hangs
-	leaks     leakCheck
-	tests     tests
-
-	observation observation
+	mode        *mode
+	clock       *clock
+	procs       *processTable
+	progress    *progress
+	journal     *journal
+	warnings    *warnings
+	orders      *orders
+	idle        *idlePeriod
+	queue       *runQueue
+	sysmon      *sysmonDriver
+	external    *externalWaits
+	network     *network
+	poller      *poller
+	futexes     *futexes
+	signals     *signals
+	lifecycle   *lifecycle
+	emulator    *emulator
+	files       *fileClock
+	auditor     *callAuditor
+	observation *observation
+	patcher     *patcher
+	stepper     *stepper
+	spins       *spinDetector
+	tests       *testSeeder
+	explorer    *explorer
+	hangs       *hangDetector
+	leaks       *leakCheck
+	light       *lightRunner
+	loader      *loader
 }
 
-func newScheduler(c *clock, o Options) *scheduler {
-	seed := o.Seed
-	c.seedRandom(seed)
-	b := &scheduler{clock: c, seed: seed, ports: newPortNumbers(seed), journal: journal{o.Journal}, wantsLight: o.Light && !o.Orders}
-	b.fakePID, b.observation.observer = o.FakePID, o.Observer
-	b.observes, b.paths = !b.wantsLight, map[string]bool{}
-	b.tests.wanted, b.leaks.wanted, b.hang.detects, b.network.wanted = o.Tests, o.Leaks, o.Deadlocks, o.PrivateNetwork
-	if o.Limit > 0 {
-		b.hang.limit = time.Now().Add(o.Limit)
-	}
-	b.spins.calm, b.sealed = o.Calm || o.Sealed, o.Sealed
-	c.pace = usualPace
-	if b.wantsLight {
-		c.pace = lightPace
-	}
-	c.called()
-	if o.Orders {
-		b.orders = newOrders(o)
-	}
-	return b
-}
-
-// pass is the scheduler's main loop. It runs the threads until the program exits.
-func (sc *scheduler) pass() {
-	for sc.enforceLimit(); !sc.over; sc.enforceLimit() {
-		sc.setxidPending = slices.DeleteFunc(sc.setxidPending, sc.rouse)
-		if sc.holder == nil {
-			sc.next()
+// loop runs the threads of a traced run until the program exits. Each iteration either chooses the next thread, or runs
+// the current one up to its next stop.
+func (sc *scheduler) loop() {
+	for sc.hangs.enforceLimit(); !sc.procs.finished; sc.hangs.enforceLimit() {
+		sc.signals.setxidPending = slices.DeleteFunc(sc.signals.setxidPending, sc.signals.interruptWait)
+		if sc.queue.current == nil {
+			sc.scheduleNext()
 			continue
 		}
-		t := sc.holder
-		status, ended, blocked := sc.run(t)
+
+		t := sc.queue.current
+		status, exited, blocked := sc.runUntilStop(t)
 		switch {
-		case ended:
-			sc.ended(t)
+		case exited:
+			sc.lifecycle.threadExited(t)
 		case blocked:
-			sc.leave(t)
+			sc.descheduleBlocked(t)
 		default:
-			sc.stopped(t, status)
+			sc.handleStop(t, status)
 		}
-		if sc.mayReturn() && !sc.over {
-			sc.settle()
+
+		// The thread may have ended another thread's blocking call, for example by writing to a pipe.
+		if sc.lifecycle.mayHaveReturned() && !sc.procs.finished {
+			sc.lifecycle.collectReturned()
 		}
-		if sc.over {
+		if sc.procs.finished {
 			break
 		}
-		if status == int(syscall.SIGSTOP) && sc.stepped && t == sc.holder {
-			continue // the watchdog acts in real time, so its stop must end neither a wait nor a slice
+
+		// The watchdog acts in real time, so its stop must end neither a wait nor a time slice.
+		watchdogStop := status == int(syscall.SIGSTOP) && sc.progress.invisibleStop
+		if watchdogStop && t == sc.queue.current {
+			continue
 		}
-		sc.overdue()
-		if t == sc.holder && sc.clock.now() >= t.since+uint64(slice) && t.idles() {
-			sc.timeOver(t)
+
+		sc.queue.wakeOverdue()
+		if t == sc.queue.current && sc.clock.now() >= t.scheduledAt+uint64(timeSlice) && t.preemptible() {
+			sc.sysmon.endTimeSlice(t)
 		}
-		if t == sc.holder && t.idles() && sc.mayBeStuck() { // Go's scheduler may run a fast ticker for ever
-			sc.yield()
+
+		// scheduleNext checks for a deadlock. One thread may run a fast ticker forever, so it has to yield first.
+		if t == sc.queue.current && t.preemptible() && sc.hangs.mayBeStuck() {
+			sc.queue.yield()
 		}
 	}
-	for _, p := range sc.processes {
+
+	// Child processes do not outlive the root process.
+	for _, p := range sc.procs.all {
 		_ = syscall.Kill(p.id, syscall.SIGKILL)
 		p.reap()
 	}
 }
 
-// next schedules a runnable thread: the first in the queue, unless the seed picks another. If there is none, it calls
-// expire.
-func (sc *scheduler) next() {
-	sc.checkStuck()
-	sc.wakeMonitor()
-	sc.ready = slices.DeleteFunc(sc.ready, func(t *thread) bool {
-		if t.of.paused {
-			t.of.parked = append(t.of.parked, t)
+// scheduleNext schedules a runnable thread: the first in the queue, unless the seed picks another. If there is none, it
+// calls handleIdle.
+func (sc *scheduler) scheduleNext() {
+	sc.hangs.checkStuck()
+	sc.hangs.wakeSysmon()
+
+	// Threads of a process that SIGSTOP has paused leave the queue until SIGCONT.
+	sc.queue.ready = slices.DeleteFunc(sc.queue.ready, func(t *thread) bool {
+		if t.proc.paused {
+			t.proc.parked = append(t.proc.parked, t)
 		}
-		return t.of.paused
+		return t.proc.paused
 	})
-	if len(sc.ready) == 0 {
-		sc.expire()
+	if len(sc.queue.ready) == 0 {
+		sc.handleIdle()
 		return
 	}
-	i := sc.orders.pick(sc.ready)
-	t := sc.ready[i]
-	sc.ready = slices.Delete(sc.ready, i, i+1)
-	sc.holder, t.since, sc.stepped = t, sc.clock.now(), false
-	if first := t.first; first != nil {
-		t.first = nil
-		first()
-	}
-}
 
-// yield moves the running thread to the end of the run queue.
-func (sc *scheduler) yield() {
-	sc.ready = append(sc.ready, sc.holder)
-	sc.holder = nil
-}
-
-// wait deschedules the running thread until another thread wakes it, or the virtual clock reaches until.
-func (sc *scheduler) wait(until uint64) {
-	t := sc.holder
-	t.until = until
-	sc.waiting = append(sc.waiting, t)
-	sc.holder = nil
-}
-
-// woken moves a thread whose wait is over to the ready queue.
-func (sc *scheduler) woken(t *thread) {
-	sc.waiting = without(sc.waiting, t)
-	t.until, t.futex, t.polls = 0, 0, false
-	sc.ready = append(sc.ready, t)
-	if m := &t.of.monitor; m.thread == t {
-		m.dozes = false // otherwise it could be queued twice
-	}
-}
-
-func without(from []*thread, t *thread) []*thread {
-	return slices.DeleteFunc(from, func(x *thread) bool { return x == t })
-}
-
-// overdue wakes the threads whose deadlines passed while others were running.
-func (sc *scheduler) overdue() {
-	for {
-		t := sc.first()
-		if t == nil || t.until > sc.clock.now() {
-			return
-		}
-		sc.expired(t)
+	i := sc.orders.pick(sc.queue.ready)
+	t := sc.queue.ready[i]
+	sc.queue.ready = slices.Delete(sc.queue.ready, i, i+1)
+	sc.queue.current = t
+	t.scheduledAt = sc.clock.now()
+	sc.progress.invisibleStop = false
+	if onSchedule := t.onSchedule; onSchedule != nil {
+		t.onSchedule = nil
+		onSchedule()
 	}
 }
 
@@ -199,71 +130,97 @@ func (sc *scheduler) overdue() {
 // a waiting thread, and the seed may move it earlier.
 func (sc *scheduler) setAlarm(t *thread) {
 	const short = 20_000 // nanoseconds until the alarm if other threads are runnable
-	at := t.since + uint64(slice)
-	if len(sc.ready) > 0 {
+	at := t.scheduledAt + uint64(timeSlice)
+	if len(sc.queue.ready) > 0 {
 		at = sc.clock.now() + short
 	}
-	if first := sc.first(); first != nil {
-		at = min(at, first.until)
+	if first := sc.queue.earliest(); first != nil {
+		at = min(at, first.deadline)
 	}
-	if t != t.of.monitor.thread { // it is never preempted, and how many calls it makes depends on earlier tests
-		at = sc.orders.sooner(sc.clock.now(), at)
+
+	// Sysmon is never preempted. It also must not use up random choices, because the number of its calls depends on
+	// earlier tests.
+	if t != t.proc.sysmon.thread {
+		at = sc.orders.earlyAlarm(sc.clock.now(), at)
 	}
-	sc.clock.alarm(at)
+	sc.clock.setAlarm(at)
 }
 
-// first returns the waiting thread with the earliest deadline, or nil.
-func (sc *scheduler) first() *thread {
-	var first *thread
-	for _, t := range sc.waiting {
-		if t.until != 0 && (first == nil || t.until < first.until) {
-			first = t
-		}
-	}
-	return first
-}
-
-// expired wakes a thread whose deadline has passed.
-func (sc *scheduler) expired(t *thread) {
-	switch {
-	case t.held || t.resting: // it has no call to answer
-		sc.bookDelays()
-		t.held, t.resting, t.rank = false, false, 0
-	case t.futex != 0:
-		t.fail(syscall.ETIMEDOUT)
-	case t.polls:
-		t.pollTimedOut()
-	default:
-		t.answer(0)
-	}
-	sc.woken(t)
-}
-
-// expire is called when no thread is runnable. If nothing else wakes one, it advances the clock to the next deadline.
-func (sc *scheduler) expire() {
-	if sc.mayReturn() && sc.settle() {
+// handleIdle is called when no thread is runnable. If nothing else wakes one, it advances the clock to the next
+// deadline.
+func (sc *scheduler) handleIdle() {
+	if sc.lifecycle.mayHaveReturned() && sc.lifecycle.collectReturned() {
 		return
 	}
-	for _, t := range sc.waiting {
-		if t.polls && t.seen != sc.moves && !t.of.paused {
-			sc.ask(t)
+
+	// Any thread that has run since a poll may have made one of its descriptors ready.
+	for _, t := range sc.queue.waiting {
+		if t.polling && t.polledAt != sc.progress.resumes && !t.proc.paused {
+			sc.poller.pollAgain(t)
 			return
 		}
 	}
-	if sc.endBriefHold() {
+
+	if sc.queue.endBriefHold() {
 		return
 	}
-	t := sc.first()
-	if t == nil && sc.checkDeadlock() {
+
+	// The clock cannot jump if there is no deadline, or if an event may arrive by the real clock.
+	t := sc.queue.earliest()
+	if t == nil && sc.hangs.checkDeadlock() {
 		return
 	}
-	if t == nil || sc.followsRealTime() && !t.resting {
-		sc.rest(t)
+	if t == nil || (sc.external.followsRealTime() && !t.awaitsTest) {
+		sc.sleepInRealTime(t)
 		return
 	}
-	if sc.recheckBlocked(t.until) {
+
+	if sc.lifecycle.recheckBlocked(t.deadline) {
 		return
 	}
-	sc.clock.reach(t.until)
-	sc.expired(t)
+	sc.clock.advanceTo(t.deadline)
+	sc.queue.timeOut(t)
+}
+
+// runUntilStop resumes t, the current thread, and waits until it stops, exits, or blocks in a system call. status is
+// the ptrace status of the stop.
+func (sc *scheduler) runUntilStop(t *thread) (status int, exited, blocked bool) {
+	// A poll changes nothing for other threads. If it counted, two polling threads would make each other poll forever.
+	if !t.polling {
+		sc.progress.resumes++
+	}
+
+	sc.sysmon.rewindOthers(t)
+	if !sc.progress.invisibleStop && !sc.tests.repeatsPoll(t) { // an invisible stop must not move the alarm
+		sc.setAlarm(t)
+		if sc.mode.full && t != t.proc.sysmon.thread {
+			sc.files.markFileTime()
+		}
+	}
+	sc.progress.invisibleStop = false
+
+	sc.tests.reseed(t)
+	sc.observation.showCall(t)
+	sc.network.awaitDelivery(t.proc)
+	if sc.network.tcp != nil {
+		sc.network.tcp.last = t.proc
+	}
+
+	t.resume()
+	if t.mayBlock {
+		t.mayBlock = false
+		return awaitReturn(t)
+	}
+
+	// A fault in code that the patcher has protected is not an event: the thread goes on once the code is patched.
+	for {
+		sc.progress.waits.Add(1)
+		sc.progress.running.Store(t)
+		_, status, err := waitForStop(oneThread, t.id, 0)
+		sc.progress.running.Store(nil)
+		if err != nil || !sc.patcher.handleFault(t, status) {
+			return status, err != nil, false
+		}
+		t.resume()
+	}
 }

@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"syscall"
 )
@@ -14,7 +13,7 @@ import (
 // A sealed run (Options.Sealed) removes sources of nondeterminism that other runs only warn of. It does so by changing
 // what the system offers, so it suits only a program that is known to cope:
 //
-//	TCP                       delivers within the write call, and its timers are checked not to have fired (prompttcp.go)
+//	TCP                       delivers within the write call, and a timer that fires is reported (sealedtcp.go)
 //	pipes of child processes  do not block, since the kernel would wake a blocked thread while another one runs
 //	file locks                do not block either: flock is tried again after a virtual pause
 //	process IDs               getpid and getppid return a fixed number
@@ -37,52 +36,59 @@ var refusedCalls = []uint32{sysPerfEventOpen, syscall.SYS_GETRUSAGE, syscall.SYS
 // sealFilter returns a seccomp program that refuses refusedCalls, intercepts readlinkat, mincore and PAGEMAP_SCAN, and
 // ignores SO_KEEPALIVE, whose timer counts real time.
 func sealFilter() (p []byte) {
-	const nr, second, third, answer = 0, 16 + 8, 16 + 2*8, 0x50000 // SECCOMP_RET_ERRNO
+	const nr, secondArg, thirdArg, retErrno = 0, 16 + 8, 16 + 2*8, 0x50000 // SECCOMP_RET_ERRNO
 	add := func(code uint16, yes, no uint8, k uint32) {
 		p = binary.LittleEndian.AppendUint32(append(binary.LittleEndian.AppendUint16(p, code), yes, no), k)
 	}
-	add(load, 0, 0, nr)
+
+	add(bpfLoad, 0, 0, nr)
 	for _, call := range refusedCalls {
-		add(jumpIfEqual, 0, 1, call)
-		add(end, 0, 0, answer|uint32(syscall.ENOSYS))
+		add(bpfJumpIfEqual, 0, 1, call)
+		add(bpfReturn, 0, 0, retErrno|uint32(syscall.ENOSYS))
 	}
 	for _, call := range []uint32{syscall.SYS_READLINKAT, syscall.SYS_MINCORE} {
-		add(jumpIfEqual, 0, 1, call)
-		add(end, 0, 0, retTrace)
+		add(bpfJumpIfEqual, 0, 1, call)
+		add(bpfReturn, 0, 0, retTrace)
 	}
-	add(jumpIfEqual, 0, 4, syscall.SYS_IOCTL)
-	add(load, 0, 0, second)
-	add(jumpIfEqual, 0, 1, pagemapScan)
-	add(end, 0, 0, retTrace)
-	add(end, 0, 0, allow)
-	add(jumpIfEqual, 0, 5, syscall.SYS_SETSOCKOPT)
-	add(load, 0, 0, second)
-	add(jumpIfEqual, 0, 3, syscall.SOL_SOCKET)
-	add(load, 0, 0, third)
-	add(jumpIfEqual, 0, 1, syscall.SO_KEEPALIVE)
-	add(end, 0, 0, answer)
-	add(end, 0, 0, allow)
+
+	add(bpfJumpIfEqual, 0, 4, syscall.SYS_IOCTL)
+	add(bpfLoad, 0, 0, secondArg)
+	add(bpfJumpIfEqual, 0, 1, pagemapScan)
+	add(bpfReturn, 0, 0, retTrace)
+	add(bpfReturn, 0, 0, retAllow)
+
+	// With errno 0, setsockopt succeeds without being executed.
+	add(bpfJumpIfEqual, 0, 5, syscall.SYS_SETSOCKOPT)
+	add(bpfLoad, 0, 0, secondArg)
+	add(bpfJumpIfEqual, 0, 3, syscall.SOL_SOCKET)
+	add(bpfLoad, 0, 0, thirdArg)
+	add(bpfJumpIfEqual, 0, 1, syscall.SO_KEEPALIVE)
+	add(bpfReturn, 0, 0, retErrno)
+	add(bpfReturn, 0, 0, retAllow)
 	return p
 }
 
 // seal applies the settings of a sealed run (Options.Sealed) to its first process, from which all later processes
 // inherit them.
-func (sc *scheduler) seal(m *image) (err error) {
-	if !sc.network.private {
+func (ld *loader) seal(m *image) (err error) {
+	if !ld.network.private {
 		return fmt.Errorf("the system does not permit %s: %w", lackOfNetwork, syscall.EPERM)
 	}
+
+	// pollInTracer will copy descriptors of the program. If the system forbids that, the run fails here.
 	input, err := takeDescriptor(m.in.id, 0)
 	if err != nil {
 		return err
 	}
 	_ = syscall.Close(input)
-	if sc.tcp, err = watchTCP(m.in.id); err != nil {
+
+	if ld.network.tcp, err = watchTCP(m.in.id); err != nil {
 		return err
 	}
-	if err := m.keepPagesApart(); err != nil {
+	if err := m.disablePageMerging(); err != nil {
 		return err
 	}
-	return m.listen(sealFilter())
+	return m.installFilter(sealFilter())
 }
 
 // unblockPipes makes the pipes that a child process inherits non-blocking. Go then waits for them in its poller.
@@ -109,10 +115,10 @@ func (t *thread) answerSealed() bool {
 		binary.LittleEndian.PutUint64(info[total:], memory)
 		binary.LittleEndian.PutUint64(info[free:], memory)
 		binary.LittleEndian.PutUint32(info[unit:], 1)
-		_ = writeMemory(t.of.id, t.argument(0), info[:]) // the program reads nothing from a bad address
+		_ = writeMemory(t.proc.id, t.argument(0), info[:]) // the program reads nothing from a bad address
 		t.answer(0)
-	case call == syscall.SYS_OPEN && hiddenWhenSealed(t.of.text(t.argument(0))),
-		call == syscall.SYS_OPENAT && hiddenWhenSealed(t.of.text(t.argument(1))):
+	case call == syscall.SYS_OPEN && hiddenWhenSealed(t.proc.cString(t.argument(0))),
+		call == syscall.SYS_OPENAT && hiddenWhenSealed(t.proc.cString(t.argument(1))):
 		t.fail(syscall.EACCES)
 	default:
 		return false
@@ -126,11 +132,11 @@ func hiddenWhenSealed(name string) bool {
 	return changesByItself(name) || name == "/proc/self/mountinfo"
 }
 
-// signalsItself redirects a kill system call to the caller's real process if it names the fake process ID that getpid
-// returns in a sealed run.
-func (t *thread) signalsItself() {
+// redirectSelfKill redirects a kill system call to the caller's real process if it names the fake process ID that
+// getpid returns in a sealed run.
+func (t *thread) redirectSelfKill() {
 	if t.call() == syscall.SYS_KILL && t.argument(0) == unusedPID {
-		t.regs.Rdi, t.changed = uint64(t.of.id), true
+		t.regs.Rdi, t.regsDirty = uint64(t.proc.id), true
 	}
 }
 
@@ -138,66 +144,4 @@ func (t *thread) signalsItself() {
 // deterministic: only a child's exit ends it, and the scheduler sees every exit.
 func (t *thread) awaitsChild() bool {
 	return t.call() == syscall.SYS_WAIT4 || t.call() == syscall.SYS_WAITID
-}
-
-// noteBlocked is called for a thread that is blocked in the kernel. In a sealed run it raises a warning, because the
-// kernel may wake the thread at any moment, outside the scheduler's control. Waiting for a child process is exempt.
-func (sc *scheduler) noteBlocked(t *thread) {
-	if sc.sealed && !t.awaitsChild() {
-		sc.warnings.add(warnBlocked + " (system call " + strconv.FormatUint(t.call(), 10) + ")")
-	}
-}
-
-// lockFile handles flock. In a sealed run, a call that would block is made with LOCK_NB, and repeated until it succeeds.
-func (sc *scheduler) lockFile(t *thread) {
-	if sc.sealed && t.argument(1)&syscall.LOCK_NB == 0 {
-		sc.tryLock(t, true)
-		return
-	}
-	t.toEnd, t.blocks = true, true
-}
-
-func (sc *scheduler) tryLock(t *thread, first bool) {
-	const pause = 1e6 // nanoseconds between tries
-	before := t.regs
-	t.regs.Rsi, t.changed, t.toEnd = before.Rsi|syscall.LOCK_NB, true, true
-	t.after = func() {
-		result := int64(t.regs.Rax)
-		t.regs = before
-		if t.answer(result); result != -int64(syscall.EWOULDBLOCK) {
-			return
-		}
-		t.first = func() { t.repeat(before, func() { sc.tryLock(t, false) }) }
-		if sc.wait(sc.clock.now() + pause); first { // as in a poll, the P is handed over only once
-			sc.replace(t)
-		}
-	}
-}
-
-// recheckBlocked looks at a sealed run's blocked threads before the clock passes a whole second on its way to until, and
-// reports whether one has returned. That means that the scheduler has missed the event that ended its wait. The run then
-// goes on with a warning, where it would otherwise hang.
-func (sc *scheduler) recheckBlocked(until uint64) bool {
-	if !sc.sealed || until/1e9 == sc.clock.now()/1e9 || !sc.settle() {
-		return false
-	}
-	sc.warnings.add(warnMissed)
-	return true
-}
-
-// pollsDirectly reports whether the tracer can poll on the thread's behalf, which saves two ptrace stops per poll. It
-// can for epoll calls in a sealed run.
-func (sc *scheduler) pollsDirectly(t *thread) bool {
-	return sc.sealed && (t.call() == syscall.SYS_EPOLL_WAIT || t.call() == syscall.SYS_EPOLL_PWAIT)
-}
-
-// pollDirectly replaces scheduler.probe for a thread for which pollsDirectly is true: the tracer itself checks whether
-// the thread's descriptors are ready.
-func (sc *scheduler) pollDirectly(t *thread) {
-	first := !t.polls
-	sc.holder = t
-	sc.awaitDelivery(t.of)
-	if sc.lookNow(t); sc.holder != t && first {
-		sc.replace(t)
-	}
 }

@@ -23,92 +23,119 @@ const (
 	timerTimeout = time.Second
 	// countTimeout is the timeout of a loop that counts in memory. It may end by itself, as one that drains a channel.
 	countTimeout = 250 * time.Millisecond
-	nearTimer    = 10 * time.Second // in virtual time
-	loopSteps    = 400              // the longest spin loop detected, in instructions
+	// nearTimer is the virtual time within which a timer counts as near.
+	nearTimer = 10 * time.Second
+	// loopSteps is the length of the longest spin loop that is detected, in instructions.
+	loopSteps = 400
 )
 
 const warnComputed = "a goroutine computed for long while others may have waited for it"
 
-// spinner is the state of spin detection for the running thread.
-type spinner struct {
+// spinDetector preempts goroutines that spin or compute without making a system call.
+type spinDetector struct {
+	mode     *mode
+	clock    *clock
+	procs    *processTable
+	progress *progress
+	journal  *journal
+	warnings *warnings
+	queue    *runQueue
+	sysmon   *sysmonDriver
+	stepper  *stepper
+
+	// thread is the thread that the watchdog last stopped in a computation.
 	thread *thread
-	began  time.Duration // the thread's CPU time at the watchdog's first stop, or 0
-	calm   bool          // check less often (Options.Calm)
-	timed  bool          // a thread has timed out, so the run is no longer exact
-	loop   uint64        // fingerprint of the last spin loop found
-	turns  int           // number of preemptions of that loop
-	reader *thread       // a thread that only reads the clock
-	from   time.Duration // the reader's CPU time when it began to do so
-	last   time.Duration // the reader's CPU time at the last check
-	// looks counts the checks for a spin loop since one was last found. Checks are costly, so the watchdog makes them
+	// firstStopCPU is that thread's CPU time at the watchdog's first stop in the computation, or 0.
+	firstStopCPU time.Duration
+	// inexact is set once a thread has timed out. The run is then no longer exact, and later timeouts are short.
+	inexact bool
+	// loop is the fingerprint of the last spin loop found.
+	loop uint64
+	// preemptions counts the preemptions of that loop.
+	preemptions int
+	// reader is a thread that reads the clock but makes no other system call, or nil.
+	reader *thread
+	// readerStartCPU is the reader's CPU time when it became the reader.
+	readerStartCPU time.Duration
+	// readerLastCPU is the reader's CPU time at the last check.
+	readerLastCPU time.Duration
+	// checks counts the checks for a spin loop since one was last found. Checks are costly, so the watchdog makes them
 	// less often as this grows.
-	looks atomic.Int32
-	laps  laps
+	checks atomic.Int32
+	// laps is the state of the counting of flag loops (laps.go).
+	laps laps
 }
 
-// forget resets spin detection after a thread has made a system call.
-func (s *spinner) forget() {
-	s.began, s.reader = 0, nil
+// reset ends the timing of a computation, after a thread has made a system call.
+func (s *spinDetector) reset() {
+	s.firstStopCPU = 0
+	s.reader = nil
 }
 
-// reads handles a thread that was stopped for reading the clock repeatedly without making a system call. If such a
-// thread computes between reads, virtual time advances very slowly. So once it has used spinTimeout of CPU time, reads
-// advances the clock by the CPU time used, and raises a warning. It does nothing in a sealed run.
-func (sc *scheduler) reads(t *thread) {
-	if sc.sealed {
+// handleClockReads handles a thread that was stopped for reading the clock repeatedly without making a system call. If
+// such a thread computes between reads, virtual time advances very slowly. So once it has used spinTimeout of CPU time,
+// handleClockReads advances the clock by the CPU time used, and raises a warning. It does nothing in a sealed run.
+func (s *spinDetector) handleClockReads(t *thread) {
+	if s.mode.sealed {
 		return
 	}
-	s, spent := &sc.spins, t.spent()
+
+	spent := t.cpuTime()
 	switch {
 	case s.reader != t:
-		s.reader, s.from = t, spent
-	case spent-s.from >= spinTimeout:
-		sc.warnings.add(warnComputed)
-		sc.clock.pass(uint64(spent - s.last))
+		s.reader = t
+		s.readerStartCPU = spent
+	case spent-s.readerStartCPU >= spinTimeout:
+		s.warnings.add(warnComputed)
+		s.clock.advance(uint64(spent - s.readerLastCPU))
 	}
-	s.began, s.last = 0, spent
+	s.firstStopCPU = 0
+	s.readerLastCPU = spent
 }
 
-// computes handles a thread that the watchdog has stopped outside any system call. It preempts the thread if it is in a
-// spin loop or has computed for too long, and otherwise lets it continue.
-func (sc *scheduler) computes(t *thread) {
-	s := &sc.spins
-	s.looks.Add(1)
-	spent := t.spent()
-	if s.began == 0 || s.thread != t {
+// handleComputing handles a thread that the watchdog has stopped outside any system call. It preempts the thread if it
+// is in a spin loop or has computed for too long, and otherwise lets it continue.
+func (s *spinDetector) handleComputing(t *thread) {
+	s.checks.Add(1)
+	spent := t.cpuTime()
+	if s.firstStopCPU == 0 || s.thread != t {
 		s.thread = t
-		s.began = max(spent, 1)
+		s.firstStopCPU = max(spent, 1)
 	}
-	loop, circles, stopped := sc.circles(t, spent-s.began)
+
+	loop, spins, ok := s.findSpinLoop(t, spent-s.firstStopCPU)
 	switch {
-	case !stopped: // it has made a call or ended
-	case circles:
+	case !ok: // it has made a call or ended
+	case spins:
 		if loop != s.loop {
-			s.loop, s.turns = loop, 0
+			s.loop = loop
+			s.preemptions = 0
 		}
-		s.began = 0
-		s.looks.Store(0)
-		sc.turnOver(t)
-	case sc.timedOut(spent - s.began):
-		sc.warnings.add(warnComputed)
-		if s.timed { // the clock follows CPU time from now on
-			sc.clock.pass(uint64(spent - s.began))
+		s.firstStopCPU = 0
+		s.checks.Store(0)
+		s.preempt(t)
+	case s.timedOut(spent - s.firstStopCPU):
+		s.warnings.add(warnComputed)
+		if s.inexact { // the clock follows CPU time from now on
+			s.clock.advance(uint64(spent - s.firstStopCPU))
 		}
-		s.began, s.timed, s.turns = spent, true, 0
-		s.looks.Store(0)
-		sc.turnOver(t)
+		s.firstStopCPU = spent
+		s.inexact = true
+		s.preemptions = 0
+		s.checks.Store(0)
+		s.preempt(t)
 	}
 }
 
 // timedOut reports whether a thread has computed for so long that it must be preempted.
-func (sc *scheduler) timedOut(computed time.Duration) bool {
-	computed, awaited := sc.discountLaps(computed)
+func (s *spinDetector) timedOut(computed time.Duration) bool {
+	computed, awaitTrap := s.discountLaps(computed)
 	switch {
-	case sc.spins.timed:
-		return computed >= slice
-	case awaited:
+	case s.inexact:
+		return computed >= timeSlice
+	case awaitTrap:
 		return false
-	case computed >= timerTimeout && !sc.spins.calm && slices.ContainsFunc(sc.processes, sc.hasNearTimer):
+	case computed >= timerTimeout && !s.mode.calm && slices.ContainsFunc(s.procs.all, s.hasNearTimer):
 		return true
 	}
 	return computed >= spinTimeout
@@ -116,8 +143,8 @@ func (sc *scheduler) timedOut(computed time.Duration) bool {
 
 // hasNearTimer reports whether p is a Go program with a timer that is due within nearTimer. That may be a timeout that
 // is meant to kill a busy child process.
-func (sc *scheduler) hasNearTimer(p *process) bool {
-	return p.nextTimer() < sc.clock.now()+uint64(nearTimer)
+func (s *spinDetector) hasNearTimer(p *process) bool {
+	return p.nextTimer() < s.clock.now()+uint64(nearTimer)
 }
 
 // nextTimer returns the time of a Go program's earliest timer, or never. The program may have no symbols, so nextTimer
@@ -133,6 +160,8 @@ func (p *process) nextTimer() uint64 {
 	if !found {
 		return next
 	}
+
+	// The lowest global address that the function loads is that of allp. The slice's length follows its pointer.
 	var allp uint64
 	for in := range f.instructions() {
 		switch {
@@ -140,57 +169,65 @@ func (p *process) nextTimer() uint64 {
 		case in.relative && (allp == 0 || in.target() < allp):
 			allp = in.target()
 		case !in.relative && in.offset > far:
-			for i := range min(p.pointer(allp+8), mostProcessors) {
-				next = min(next, cmp.Or(p.pointer(p.pointer(p.pointer(allp)+8*i)+uint64(in.offset)), never))
+			for i := range min(p.word(allp+8), mostProcessors) {
+				next = min(next, cmp.Or(p.word(p.word(p.word(allp)+8*i)+uint64(in.offset)), never))
 			}
 		}
 	}
 	return next
 }
 
-// turnOver preempts a goroutine that makes no system call, and advances the virtual clock. The advance starts at 1 ms
+// preempt preempts a goroutine that makes no system call, and advances the virtual clock. The advance starts at 1 ms
 // and doubles with each preemption of the same loop, up to about a second, so that a test that spins forever reaches
 // its deadline.
-func (sc *scheduler) turnOver(t *thread) {
+func (s *spinDetector) preempt(t *thread) {
 	const longest = 10 // doublings
-	sc.clock.pass(uint64(time.Millisecond) << min(sc.spins.turns, longest))
-	sc.spins.turns++
-	sc.journal.event(sc, t, "turn over", sc.spins.turns)
-	sc.interrupt(t)
+	s.clock.advance(uint64(time.Millisecond) << min(s.preemptions, longest))
+	s.preemptions++
+	s.journal.event(t, "turn over", s.preemptions)
+	s.sysmon.preempt(t)
 }
 
-// circles single-steps the thread for up to loopSteps instructions to detect a spin loop. found is set if its registers
-// and stack return to their values before the first step. The thread is then left at an instruction of the loop that is
-// the same in every run, and loop identifies the loop. stopped is false if stepping was cut short by another event,
-// such as a system call or a kill. computed is the CPU time for which the thread has made no system call.
-func (sc *scheduler) circles(t *thread, computed time.Duration) (loop uint64, found, stopped bool) {
-	s, laps := &sc.spins, sc.clock.laps()
+// findSpinLoop single-steps the thread for up to loopSteps instructions to detect a spin loop. found is set if its
+// registers and stack return to their values before the first step. The thread is then left at an instruction of the
+// loop that is the same in every run, and loop identifies the loop. ok is false if stepping was cut short by
+// another event, such as a system call or a kill. computed is the CPU time for which the thread has made no system
+// call.
+func (s *spinDetector) findSpinLoop(t *thread, computed time.Duration) (loop uint64, found, ok bool) {
+	laps := s.clock.laps()
 	moved := laps != s.laps.seen && laps != firstBatch
-	if s.laps.seen = laps; moved && !s.timed { // probably a counted loop; if not, the next check finds it
+	s.laps.seen = laps
+	if moved && !s.inexact { // probably a counted loop; if not, the next check finds it
 		return 0, false, true
 	}
-	code, states, found, ok := sc.record(t)
-	if !found || sc.clock.laps() != laps && !s.timed { // the loop's counter decides
+
+	// A loop that changes the lap counter is left to that counter.
+	code, states, found, ok := s.stepper.recordLoop(t)
+	if !found || (s.clock.laps() != laps && !s.inexact) {
 		return 0, false, ok
 	}
+
+	// Registers and stack repeat. If other memory changes, the loop may still end by itself, so it gets countTimeout
+	// first.
 	at := loopStart(code, states)
-	changes, ok := sc.checkLap(t, len(states))
+	changes, ok := s.stepper.lapChangesMemory(t, len(states))
 	if changes {
-		if !exceeds(computed, countTimeout) && states[at] != s.loop && !s.timed {
+		if !exceeds(computed, countTimeout) && states[at] != s.loop && !s.inexact {
 			return 0, false, ok
 		}
-		sc.warnings.add(warnComputed)
+		s.warnings.add(warnComputed)
 	}
-	ok = ok && sc.stride(t, at)
+
+	ok = ok && s.stepper.stepN(t, at)
 	return states[at], ok, ok
 }
 
-// record single-steps the thread until it repeats its current state, or for loopSteps. It returns the address and the
-// fingerprint of each step. ok is false if another event occurred.
-func (sc *scheduler) record(t *thread) (code, states []uint64, repeats, ok bool) {
+// recordLoop single-steps the thread until it repeats its current state, or for loopSteps. It returns the address and
+// the fingerprint of each step. repeats is set in the first case. ok is false if another event occurred.
+func (st *stepper) recordLoop(t *thread) (code, states []uint64, repeats, ok bool) {
 	states, code, stack := []uint64{fingerprint(&t.regs)}, []uint64{t.regs.Rip}, t.stackTop()
 	for len(states) <= loopSteps && t.mayStep() {
-		if !sc.step(t) {
+		if !st.step(t) {
 			return nil, nil, false, false
 		}
 		now := fingerprint(&t.regs)
@@ -202,28 +239,30 @@ func (sc *scheduler) record(t *thread) (code, states []uint64, repeats, ok bool)
 	return code, states, false, true
 }
 
-// checkLap steps once through a loop, and reports whether that changes memory. ok is false if another event occurred.
-func (sc *scheduler) checkLap(t *thread, steps int) (changes, ok bool) {
+// lapChangesMemory steps once through a loop, and reports whether that changes memory. ok is false if another event
+// occurred.
+func (st *stepper) lapChangesMemory(t *thread, steps int) (changes, ok bool) {
 	before := map[uint64]uint64{} // by aligned address, so that no two overlap
 	for ; steps > 0 && t.mayStep(); steps-- {
 		for _, at := range t.operandWords() {
 			if _, seen := before[at]; !seen {
-				before[at] = t.of.pointer(at)
+				before[at] = t.proc.word(at)
 			}
 		}
-		if !sc.step(t) {
+		if !st.step(t) {
 			return false, false
 		}
 	}
+
 	for at, word := range before {
-		changes = changes || t.of.pointer(at) != word
+		changes = changes || t.proc.word(at) != word
 	}
 	return changes, true
 }
 
 // operandWords returns the addresses of the two aligned words at the memory operand of the thread's next instruction.
 func (t *thread) operandWords() []uint64 {
-	in := t.of.instructionAt(t.regs.Rip)
+	in := t.proc.instructionAt(t.regs.Rip)
 	if !in.memory {
 		return nil
 	}
@@ -235,14 +274,15 @@ func (p *process) instructionAt(at uint64) instruction {
 	var d decoder
 	_ = readMemory(p.id, at, d.code[:]) // a partial read at the end of a mapping is fine
 	in := d.decode()
-	in.at, in.next = at, at+uint64(d.read)
+	in.at = at
+	in.next = at + uint64(d.read)
 	return in
 }
 
 // stackTop returns the top 1 KiB of the thread's stack, for detecting spin loops. Comparing registers alone is not
 // enough: they may be equal in two calls of a function from different places, or while its caller counts on the stack.
 func (t *thread) stackTop() (top [1024]byte) {
-	_ = readMemory(t.of.id, t.regs.Rsp, top[:]) // a partial read at the end of a mapping is fine
+	_ = readMemory(t.proc.id, t.regs.Rsp, top[:]) // a partial read at the end of a mapping is fine
 	return top
 }
 
@@ -259,45 +299,11 @@ func loopStart(code, states []uint64) int {
 	return start
 }
 
-// mayStep reports whether the thread's next instruction is neither a breakpoint nor a system call. A call may block,
-// and the watchdog does not monitor single steps.
-func (t *thread) mayStep() bool {
-	const call = 0x050f // the instruction syscall
-	code := t.of.pointer(t.regs.Rip)
-	return byte(code) != int3 && uint16(code) != call
-}
-
-// step single-steps the thread. It reports whether no other event occurred.
-func (sc *scheduler) step(t *thread) bool {
-	_ = syscall.PtraceSingleStep(t.id)
-	_, status, err := stopped(oneThread, t.id, 0)
-	if err != nil {
-		sc.ended(t)
-		return false
-	}
-	if status == int(syscall.SIGSTOP) && t.kicked.Swap(false) { // the watchdog was late, and must not decide anything
-		return sc.step(t)
-	}
-	if sc.faulted(t, status) {
-		return sc.pastBreakpoint(t)
-	}
-	if status != int(syscall.SIGTRAP) {
-		sc.stopped(t, status)
-		return false
-	}
-	_ = syscall.PtraceGetRegs(t.id, &t.regs)
-	if t.of.guarded && slices.Contains(t.of.entrance.at[:], t.regs.Rip-1) { // the instruction was a breakpoint
-		sc.stopped(t, status)
-		return false
-	}
-	return true
-}
-
 // fingerprint returns a hash of a thread's registers.
 func fingerprint(r *syscall.PtraceRegs) uint64 {
 	sum := uint64(0)
-	for _, word := range []uint64{r.Rip, r.Rsp, r.Rbp, r.Rax, r.Rbx, r.Rcx, r.Rdx, r.Rsi, r.Rdi, r.R8, r.R9, r.R10, r.R11, r.R12, r.R13, r.R14, r.R15,
-		r.Eflags} {
+	for _, word := range []uint64{r.Rip, r.Rsp, r.Rbp, r.Rax, r.Rbx, r.Rcx, r.Rdx, r.Rsi, r.Rdi,
+		r.R8, r.R9, r.R10, r.R11, r.R12, r.R13, r.R14, r.R15, r.Eflags} {
 		sum = mix(sum ^ word + 0x9e3779b97f4a7c15)
 	}
 	return sum

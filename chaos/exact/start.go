@@ -15,8 +15,10 @@ import (
 type Run struct {
 	cmd       *exec.Cmd
 	scheduler *scheduler
-	ended     chan struct{}
-	calm      bool
+	// ended is closed when the tracing goroutine has finished.
+	ended chan struct{}
+	// calm is Options.Calm.
+	calm bool
 }
 
 // Start starts cmd, like cmd.Start, under a deterministic scheduler. All randomness is derived from o.Seed.
@@ -28,26 +30,31 @@ func Start(cmd *exec.Cmd, o Options) (*Run, error) {
 	if o.Light && o.Observer != nil {
 		return nil, errors.New("a light run cannot have an Observer")
 	}
+
 	c, err := newClock(o.PrivateNetwork && namespaces()&syscall.CLONE_NEWUSER != 0)
 	if err != nil {
 		return nil, err
 	}
+
 	r := &Run{cmd: cmd, scheduler: newScheduler(c, o), ended: make(chan struct{}), calm: o.Calm}
 	started := make(chan error)
 	go func() {
-		runtime.LockOSThread() // only this thread may trace the program; it exits with the goroutine, which kills any remaining tracees
+		// Only this thread may trace the program. It exits with the goroutine, which kills any remaining tracees.
+		runtime.LockOSThread()
 		err := r.start()
 		started <- err
 		if err == nil {
 			r.trace()
 		}
-		if root := r.scheduler.root; root != nil {
+
+		if root := r.scheduler.procs.root; root != nil {
 			root.dropFunctions()
 		}
-		r.scheduler.checkTCP()
+		r.scheduler.network.checkTCP()
 		c.close()
 		close(r.ended)
 	}()
+
 	if err := <-started; err != nil {
 		<-r.ended
 		if cmd.Process != nil {
@@ -59,11 +66,13 @@ func Start(cmd *exec.Cmd, o Options) (*Run, error) {
 	return r, nil
 }
 
+// start starts the program under ptrace, and prepares it while it is stopped before its first instruction.
 func (r *Run) start() error {
-	quietStops()
-	back, fixed := fixAddresses()
-	r.scheduler.places = !fixed
-	defer back()
+	disableStopSignals()
+	restore, fixed := fixAddresses()
+	r.scheduler.mode.placesMappings = !fixed
+	defer restore()
+
 	if r.cmd.SysProcAttr == nil {
 		r.cmd.SysProcAttr = new(syscall.SysProcAttr)
 	}
@@ -73,45 +82,57 @@ func (r *Run) start() error {
 	} else if err != nil {
 		return err
 	}
+
+	// A traced process stops with SIGTRAP after its exec.
 	id := r.cmd.Process.Pid
-	if _, status, err := stopped(oneThread, id, 0); err != nil || status != int(syscall.SIGTRAP) {
+	if _, status, err := waitForStop(oneThread, id, 0); err != nil || status != int(syscall.SIGTRAP) {
 		return fmt.Errorf("wait for the program to begin: status %x: %w", status, err)
 	}
-	if err := syscall.PtraceSetOptions(id, traced); err != nil {
+	if err := syscall.PtraceSetOptions(id, ptraceOptions); err != nil {
 		return fmt.Errorf("trace the program (ptrace): %w", err)
 	}
+
 	p := &process{id: id}
-	first := &thread{id: id, of: p}
+	first := &thread{id: id, proc: p}
 	p.add(first)
-	r.scheduler.root, r.scheduler.processes, r.scheduler.holder = p, []*process{p}, first
-	r.scheduler.input, r.scheduler.inherited = p.descriptor(0), p.descriptors()
-	return r.scheduler.prepare(p)
+	r.scheduler.procs.root = p
+	r.scheduler.procs.all = []*process{p}
+	r.scheduler.queue.current = first
+	r.scheduler.external.input = p.descriptor(0)
+	r.scheduler.external.inherited = p.openFiles()
+	return r.scheduler.loader.prepare(p)
 }
 
+// trace runs the scheduler's loop until the program exits. A traced run also gets a watchdog.
 func (r *Run) trace() {
-	if r.scheduler.light != nil {
-		r.scheduler.passLightly()
+	if r.scheduler.mode.untraced {
+		r.scheduler.lightLoop()
 		return
 	}
+
 	quit, done := make(chan struct{}), make(chan struct{})
-	w := &watchdog{sc: r.scheduler, stdio: r.scheduler.root.stdio(), glance: glance, quick: quick}
+	w := &watchdog{progress: r.scheduler.progress, spinChecks: &r.scheduler.spins.checks,
+		stdio: r.scheduler.procs.root.stdio(), interval: watchInterval, threshold: minCheckCPU}
 	if r.calm {
-		w.glance, w.quick = longest/4, longest
+		w.interval = maxCheckCPU / 4
+		w.threshold = maxCheckCPU
 	}
-	if r.scheduler.sealed { // it only looks for blocked threads, and whether the program was killed
-		w.glance, w.quick = longest/4, time.Second
+	if r.scheduler.mode.sealed { // the watchdog only looks for blocked threads, and for a killed program
+		w.interval = maxCheckCPU / 4
+		w.threshold = time.Second
 	}
+
 	go func() { w.watch(quit); close(done) }()
-	r.scheduler.pass()
+	r.scheduler.loop()
 	close(quit)
 	<-done
 }
 
-// fixAddresses disables address randomisation for this thread's children, until back is called. That is not permitted
-// everywhere: Docker's default profile forbids it.
-func fixAddresses() (back func(), fixed bool) {
-	const ask, noRandomize = 0xffffffff, 0x40000
-	before, _, e := syscall.RawSyscall(syscall.SYS_PERSONALITY, ask, 0, 0)
+// fixAddresses disables address randomisation for this thread's children, until restore is called. That is not
+// permitted everywhere: Docker's default profile forbids it.
+func fixAddresses() (restore func(), fixed bool) {
+	const query, noRandomize = 0xffffffff, 0x40000
+	before, _, e := syscall.RawSyscall(syscall.SYS_PERSONALITY, query, 0, 0)
 	if e != 0 {
 		return func() {}, false
 	}
@@ -135,23 +156,23 @@ func (r *Run) Delay() time.Duration { return r.scheduler.orders.delays.total }
 // seed may run differently where they are available. With Options.Orders, call it after Wait.
 func (r *Run) Lacks() []string {
 	var lacks []string
-	switch b := r.scheduler; {
-	case b.places:
+	switch m := r.scheduler.mode; {
+	case m.placesMappings:
 		lacks = append(lacks, "fixed addresses (personality)")
-	case b.wantsLight && b.light == nil:
+	case m.wantsLight && !m.untraced:
 		lacks = append(lacks, "notices of calls (seccomp of Linux 5.19, pidfd_getfd)")
 	}
-	if r.scheduler.orders.breakpointPolicy.unknown {
+	if r.scheduler.orders.breakpointPolicy.noLineTable {
 		lacks = append(lacks, lackOfLines)
 	}
-	if n := &r.scheduler.network; n.wanted && !n.private {
+	if n := r.scheduler.network; n.wanted && !n.private {
 		lacks = append(lacks, lackOfNetwork)
 	}
 	return lacks
 }
 
 // Finding returns the deadlock, the leak or the timeout that the options asked to look for, or nil. Call it after Wait.
-func (r *Run) Finding() *Finding { return r.scheduler.hang.finding }
+func (r *Run) Finding() *Finding { return r.scheduler.hangs.finding }
 
 // CheckedLeaks reports whether the check of Options.Leaks has run. The check is skipped if a test fails, or if the
 // program exits before its tests end. Call it after Wait.

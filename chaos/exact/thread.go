@@ -4,71 +4,76 @@ package exact
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"os"
-	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
 )
 
-// thread is a thread of the program. It is stopped unless it is the scheduler's holder or is blocked in a system call.
+// thread is a thread of the program. It is stopped unless it is runQueue.current or is blocked in a system call. Its
+// times are virtual, in nanoseconds since 1970.
 type thread struct {
-	id      int
-	number  int // in order of creation
-	of      *process
-	regs    syscall.PtraceRegs // at its last stop
-	changed bool               // regs must be written back before it resumes
-	signal  int                // delivered when it resumes
-	toEnd   bool               // stop the thread again when its system call returns
-	after   func()             // called when that system call returns
-	again   func()             // called when the thread re-enters a call; see repeat
-	first   func()             // called when the thread is next scheduled
-	since   uint64             // when it was scheduled, in virtual time
-	until   uint64             // its deadline in virtual time; 0 for none
-	futex   uint64             // the address that it waits at
-	polls   bool               // it waits for descriptors
-	seen    uint64             // scheduler.moves at its last poll
-	held    bool               // it is delayed on purpose; see scheduler.hold
-	briefly bool               // its delay ends as soon as no other thread can run
-	caught  *breakpoint        // the breakpoint that delayed it, to skip when it resumes
-	exits   bool               // it has called exit
-	cleared uint64             // at the thread's exit, the kernel zeroes this word and wakes its futex waiters
-	blocks  bool               // its current system call may block in the kernel
-	kicked  atomic.Bool        // the watchdog has stopped it
-	notice  uint64             // ID of its pending seccomp notification, in a light run
+	// id is the kernel's thread ID, which differs between runs.
+	id int
+	// number is the thread's position in the order of creation, which is the same in every run.
+	number int
+	proc   *process
+	// regs holds the registers at the thread's last stop.
+	regs syscall.PtraceRegs
+	// regsDirty is set if regs must be written back before the thread resumes.
+	regsDirty bool
+	// signal is delivered when the thread resumes. 0 means none.
+	signal int
+	// stopAtReturn makes the thread stop again when its system call returns.
+	stopAtReturn bool
+	// onReturn, if not nil, is called at that stop.
+	onReturn func()
+	// onRepeat, if not nil, is called when the thread re-enters a system call; see the method repeat.
+	onRepeat func()
+	// onSchedule, if not nil, is called when the thread is next scheduled.
+	onSchedule func()
+	// scheduledAt is the time at which the thread's time slice began.
+	scheduledAt uint64
+	// deadline is the time at which the thread's wait times out. 0 means never.
+	deadline uint64
+	// futex is the address of the futex on which the thread waits, or 0.
+	futex uint64
+	// polling is set while the thread waits for descriptors.
+	polling bool
+	// polledAt is the value of progress.resumes at the thread's last poll.
+	polledAt uint64
+	// held is set while the seed delays the thread; see explorer.hold.
+	held bool
+	// briefHold is set if that delay ends as soon as no other thread can run.
+	briefHold bool
+	// heldAt is the line breakpoint that delayed the thread, or nil. The thread passes it when it resumes.
+	heldAt *breakpoint
+	// exiting is set once the thread has called exit.
+	exiting bool
+	// clearTID is the address of the word that the kernel zeroes at the thread's exit, waking its futex waiters, or 0.
+	clearTID uint64
+	// mayBlock is set if the thread's current system call may block in the kernel.
+	mayBlock bool
+	// stopRequested is set from the watchdog's SIGSTOP until the tracer sees the stop.
+	stopRequested atomic.Bool
+	// notificationID identifies the thread's unanswered seccomp notification in a light run. 0 means none.
+	notificationID uint64
 
-	repeatsAt uint64 // its stack pointer at the call that repeat restarts
-	realTime  bool   // it is blocked in a call that ends by the real clock
-	rank      uint64 // its goroutine's priority while delayed (ranks.go), or 0
-	resting   bool   // it waits for others to go idle before a test begins
-	test      int    // tests.begun when it last ran
-	// seed yet to be written to its runtime generators, or 0
-	seed uint64
-	sets []byte // the descriptor sets of its select call
-}
-
-// process is one of the program's processes.
-type process struct {
-	id          int
-	threads     []*thread
-	isGo        bool    // it runs a Go program
-	parent      *thread // suspended until this process calls exec or exits (vfork)
-	monitor     monitor
-	mapped      uint64 // bytes of address space that scheduler.place has assigned
-	start       uint64 // its program's entry point
-	entrance    *entrance
-	file        []byte     // the mapped executable; nil until functions is called
-	table       *functions // the function table in file, or nil
-	hooks       map[uint64]*hook
-	paused      bool      // the process is stopped by SIGSTOP
-	parked      []*thread // its runnable threads while it is paused
-	breakpoints breakpoints
-	traffic     traffic
-	memory      uint64 // writable pages when grown was first called
-	sought      bool   // findEntrance has been tried for this program
-	guarded     bool   // breakpoints will stop the next thread that enters a goroutine
+	// repeatSP is the stack pointer at the call that repeat restarts. It tells that call from one in a signal handler.
+	repeatSP uint64
+	// realTime is set if the call in which the thread last blocked ends by the real clock.
+	realTime bool
+	// rank is the priority of the thread's goroutine while it is held (ranks.go), or 0.
+	rank uint64
+	// awaitsTest is set while the thread waits for the others to become idle before it begins a test.
+	awaitsTest bool
+	// lastTest is the value of testSeeder.begun when the thread last ran.
+	lastTest int
+	// pendingSeed has yet to be written to the runtime's random generators of this thread. 0 means none.
+	pendingSeed uint64
+	// selectSets is a copy of the three descriptor sets of the thread's select call.
+	selectSets []byte
 }
 
 // call and argument return the system call that a stopped thread is about to make, and its arguments.
@@ -81,66 +86,69 @@ func (t *thread) argument(i int) uint64 {
 // answer sets the return value of the thread's system call. If the thread is stopped before the call, the kernel skips
 // the call.
 func (t *thread) answer(value int64) {
-	t.regs.Orig_rax, t.regs.Rax, t.changed = ^uint64(0), uint64(value), true
+	t.regs.Orig_rax, t.regs.Rax, t.regsDirty = ^uint64(0), uint64(value), true
 }
 
 func (t *thread) fail(e syscall.Errno) { t.answer(-int64(e)) }
 
-// repeat makes the thread repeat its system call with the registers in before. The callback (again) runs when the
+// repeat makes the thread repeat its system call with the registers in before. onRepeat, if not nil, runs when the
 // thread stops at the repeated call.
-func (t *thread) repeat(before syscall.PtraceRegs, again func()) {
+func (t *thread) repeat(before syscall.PtraceRegs, onRepeat func()) {
 	const length = 2 // size of the syscall instruction, in bytes
 	t.regs = before
 	t.regs.Rip -= length
-	t.regs.Rax, t.regs.Orig_rax, t.changed = before.Orig_rax, ^uint64(0), true
-	t.again, t.repeatsAt = again, before.Rsp
+	t.regs.Rax, t.regs.Orig_rax, t.regsDirty = before.Orig_rax, ^uint64(0), true
+	t.onRepeat = onRepeat
+	t.repeatSP = before.Rsp
 }
 
 // resume continues the thread. If it was killed, the next wait for it detects that.
 func (t *thread) resume() {
-	if t.changed {
+	if t.regsDirty {
 		_ = syscall.PtraceSetRegs(t.id, &t.regs)
-		t.changed = false
+		t.regsDirty = false
 	}
 	signal := t.signal
 	t.signal = 0
-	if t.toEnd {
+	if t.stopAtReturn {
 		_ = syscall.PtraceSyscall(t.id, signal)
 	} else {
 		_ = syscall.PtraceCont(t.id, signal)
 	}
 }
 
-// send sends the thread a signal. If it has exited, the next wait for it detects that.
-func (t *thread) send(s syscall.Signal) {
-	_, _, _ = syscall.RawSyscall(syscall.SYS_TGKILL, uintptr(t.of.id), uintptr(t.id), uintptr(s))
+// sendSignal sends the thread a signal. If it has exited, the next wait for it detects that.
+func (t *thread) sendSignal(s syscall.Signal) {
+	_, _, _ = syscall.RawSyscall(syscall.SYS_TGKILL, uintptr(t.proc.id), uintptr(t.id), uintptr(s))
 }
 
 // state returns the thread's state in /proc, such as R (running), S (sleeping) or t (stopped by the tracer). It returns
 // 0 if the thread does not exist.
 func (t *thread) state() byte {
-	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/stat", t.of.id, t.id))
+	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/stat", t.proc.id, t.id))
 	if i := bytes.LastIndexByte(s, ')'); i >= 0 && i+2 < len(s) {
 		return s[i+2]
 	}
 	return 0
 }
 
-// sleeps reports whether the thread is blocked in a system call. No single file in /proc shows that:
+// isBlocked reports whether the thread is blocked in a system call. No single file in /proc shows that:
 //
 //   - The state is S from before the kernel checks whether the call must wait, and all the while wait4 reaps a child.
 //   - The file "syscall" says "running" while the thread is on a CPU, but not while a wakeup is on its way to that CPU.
 //
 // So the thread must be off the CPU between two reads of state S, with no context switch between those.
-func (t *thread) sleeps() bool {
+func (t *thread) isBlocked() bool {
 	switches, ok := t.interruptible()
 	if !ok {
 		return false
 	}
-	call, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/syscall", t.of.id, t.id)) // empty if it has exited
+
+	call, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/syscall", t.proc.id, t.id)) // empty if it has exited
 	if bytes.HasPrefix(call, []byte("running")) {
 		return false
 	}
+
 	again, ok := t.interruptible()
 	return ok && again == switches
 }
@@ -148,45 +156,16 @@ func (t *thread) sleeps() bool {
 // interruptible reports whether the thread's state is S. It also returns the line that counts how often the thread has
 // given up the CPU.
 func (t *thread) interruptible() (switches string, ok bool) {
-	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/status", t.of.id, t.id)) // empty if it has exited
+	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/status", t.proc.id, t.id)) // empty if it has exited
 	_, rest, _ := bytes.Cut(s, []byte("\nvoluntary_ctxt_switches:"))
 	line, _, _ := bytes.Cut(rest, []byte("\n"))
 	return string(line), bytes.Contains(s, []byte("\nState:\tS"))
 }
 
-// spent returns the thread's CPU time, which does not depend on the machine's load.
-func (t *thread) spent() time.Duration {
-	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/schedstat", t.of.id, t.id))
+// cpuTime returns the thread's CPU time, which does not depend on the machine's load.
+func (t *thread) cpuTime() time.Duration {
+	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/schedstat", t.proc.id, t.id))
 	var ns int64
 	_, _ = fmt.Sscan(string(s), &ns)
 	return time.Duration(ns)
-}
-
-// setWord writes a word to the process's memory. That fails only if the process was killed.
-func (p *process) setWord(at, word uint64) {
-	_ = writeMemory(p.id, at, binary.LittleEndian.AppendUint64(nil, word))
-}
-
-// grown returns the growth of the process's memory since the first call, in MiB. It does not depend on which pages are
-// resident.
-func (p *process) grown() uint64 {
-	s, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.id))
-	var skip, pages uint64
-	_, _ = fmt.Sscan(string(s), &skip, &skip, &skip, &skip, &skip, &pages)
-	if p.memory == 0 {
-		p.memory = pages
-	}
-	return (max(pages, p.memory) - p.memory) / (1 << 20 / pageSize)
-}
-
-// descriptor returns the target of a file descriptor's link in /proc, or "" if it is closed.
-func (p *process) descriptor(fd uint64) string {
-	to, _ := os.Readlink(fmt.Sprintf("/proc/%d/fd/%d", p.id, fd))
-	return to
-}
-
-func (p *process) add(t *thread) { p.threads = append(p.threads, t) }
-
-func (p *process) remove(t *thread) {
-	p.threads = slices.DeleteFunc(p.threads, func(x *thread) bool { return x == t })
 }

@@ -32,14 +32,14 @@ var tcpSettings = [][2]string{
 	{"tcp_max_tw_buckets", "0"}, // TIME_WAIT ends by the real clock
 }
 
-// tcpAlarms lists the kernel's TCP counters that become nonzero if data had to wait for a timer or for memory.
-var tcpAlarms = []string{"RetransSegs", "TCPTimeouts", "TCPLossProbes", "TCPWinProbe", "TCPKeepAlive",
+// tcpDelayCounters lists the kernel's TCP counters that become nonzero if data had to wait for a timer or for memory.
+var tcpDelayCounters = []string{"RetransSegs", "TCPTimeouts", "TCPLossProbes", "TCPWinProbe", "TCPKeepAlive",
 	"TCPToZeroWindowAdv", "TCPWantZeroWindowAdv", "TCPMemoryPressures", "TCPAbortOnMemory", "TCPAbortOnTimeout",
 	"PruneCalled", "TCPBacklogDrop", "TCPRcvQDrop", "ListenOverflows", "TCPOFOQueue"}
 
-// makeTCPPrompt configures TCP in the program's new network namespace to deliver data without delay. It must run before
-// the program drops the capabilities that this needs.
-func (m *image) makeTCPPrompt() error {
+// disableTCPDelays configures TCP in the program's new network namespace to deliver data without delay. It must run
+// before the program drops the capabilities that this needs.
+func (m *image) disableTCPDelays() error {
 	for _, setting := range tcpSettings {
 		path := "/proc/sys/net/ipv4/" + setting[0]
 		_ = writeMemory(m.in.id, scratchArea, []byte(path+"\x00")) // otherwise the call fails
@@ -51,9 +51,11 @@ func (m *image) makeTCPPrompt() error {
 			return fmt.Errorf("set %s in a network namespace: %w", path, err)
 		}
 	}
+
+	// Immediate acknowledgements and the initial windows are attributes of a route.
 	fd, err := m.in.call(syscall.SYS_SOCKET, syscall.AF_NETLINK, syscall.SOCK_RAW, syscall.NETLINK_ROUTE)
 	if err == nil {
-		err = m.writeAndClose(fd, quickRoute())
+		err = m.writeAndClose(fd, quickAckRoute())
 	}
 	if err != nil {
 		return fmt.Errorf("change the route to 127.0.0.1 in a network namespace: %w", err)
@@ -70,9 +72,9 @@ func (m *image) writeAndClose(fd uint64, data []byte) error {
 	return err
 }
 
-// quickRoute returns the netlink message for "ip route replace local 127.0.0.1 dev lo quickack 1 initcwnd 1000 initrwnd
-// 1000".
-func quickRoute() []byte {
+// quickAckRoute returns the netlink message for "ip route replace local 127.0.0.1 dev lo quickack 1 initcwnd 1000
+// initrwnd 1000".
+func quickAckRoute() []byte {
 	const quickack, loopback, segments = 15, 1, 1000 // RTAX_QUICKACK; the first interface
 	word := func(n uint32) []byte { return binary.LittleEndian.AppendUint32(nil, n) }
 	attribute := func(kind uint32, value []byte) []byte { return append(word(kind<<16|uint32(4+len(value))), value...) }
@@ -89,10 +91,16 @@ func quickRoute() []byte {
 
 // tcpWatch reads the counters of a sealed run's network. Its open files keep the namespace alive after the run.
 type tcpWatch struct {
-	basic, extended *os.File
-	text            []byte
-	last            *process // the process that ran last
-	port            uint16   // the port number that was assigned last
+	// basic is /proc/PID/net/snmp.
+	basic *os.File
+	// extended is /proc/PID/net/netstat.
+	extended *os.File
+	// text is the buffer for reading either file.
+	text []byte
+	// last is the process that ran last, or nil once its packets have been delivered.
+	last *process
+	// port is the offset of the port that was assigned last, within the range of ephemeral ports.
+	port uint16
 }
 
 func watchTCP(id int) (w *tcpWatch, err error) {
@@ -137,16 +145,17 @@ func (w *tcpWatch) inFlight() bool {
 
 // awaitDelivery waits until the packets that the previously running process sent have been delivered. It runs before a
 // thread of p resumes or polls, because a busy kernel may defer delivery to a kernel thread (ksoftirqd).
-func (sc *scheduler) awaitDelivery(p *process) {
+func (nw *network) awaitDelivery(p *process) {
 	const timeout, pause = 2 * time.Second, 50 * time.Microsecond
-	w := sc.tcp
-	if w == nil || w.last == p || w.last == nil || slices.Contains(sc.warnings.texts, warnTCP) {
+	w := nw.tcp
+	if w == nil || w.last == p || w.last == nil || slices.Contains(nw.warnings.texts, warnTCP) {
 		return
 	}
+
 	w.last = nil
 	for from := time.Now(); w.inFlight(); time.Sleep(pause) {
 		if time.Since(from) > timeout {
-			sc.warnings.add(warnTCP)
+			nw.warnings.add(warnTCP)
 			return
 		}
 	}
@@ -155,52 +164,60 @@ func (sc *scheduler) awaitDelivery(p *process) {
 // checkTCP runs at the end of a sealed run. It raises a warning if the kernel's counters show that TCP waited for a
 // real-time timer or for memory, or if they cannot be read. It closes the counter files, which releases the network
 // namespace.
-func (sc *scheduler) checkTCP() {
-	w := sc.tcp
+func (nw *network) checkTCP() {
+	w := nw.tcp
 	if w == nil {
 		return
 	}
+
+	// If the counter TCPTimeouts is missing, the read has failed.
 	found := false
 	for _, f := range []*os.File{w.basic, w.extended} {
 		w.counters(f, len(w.text), func(name string, value uint64) {
-			if found = found || name == "TCPTimeouts"; value > 0 && slices.Contains(tcpAlarms, name) {
-				sc.warnings.add(fmt.Sprintf("%s (%s is %d)", warnTCP, name, value))
+			found = found || name == "TCPTimeouts"
+			if value > 0 && slices.Contains(tcpDelayCounters, name) {
+				nw.warnings.add(fmt.Sprintf("%s (%s is %d)", warnTCP, name, value))
 			}
 		})
 		_ = f.Close() // it was only read
 	}
 	if !found {
-		sc.warnings.add("the counters of TCP could not be read")
+		nw.warnings.add("the counters of TCP could not be read")
 	}
 }
 
 // assignPort handles bind and connect in a sealed run. The network is the run's own, so the scheduler chooses the
 // ephemeral ports itself, in sequence. Before a connect it binds the socket, which fails harmlessly if the socket is
 // already bound.
-func (sc *scheduler) assignPort(t *thread) {
+func (nw *network) assignPort(t *thread) {
 	const first, count, mostTries = 32768, 28232, 1000 // Linux's ephemeral ports
 	before, size := t.regs, min(t.argument(2), syscall.SizeofSockaddrInet6)
 	address := make([]byte, size)
-	port, here, ok := sc.portAt(t, t.argument(1))
+	port, local, ok := portAt(t, t.argument(1))
 	binds := t.call() == syscall.SYS_BIND
-	if !ok || !here || binds && port != 0 || !readMemory(t.of.id, t.argument(1), address) {
-		sc.network.reachedOut = sc.network.reachedOut || ok && !here
+	if !ok || !local || (binds && port != 0) || !readMemory(t.proc.id, t.argument(1), address) {
+		nw.reachedOut = nw.reachedOut || (ok && !local)
 		return
 	}
+
+	// Each try turns the thread's call into a bind to the next port.
 	var try func(tries int)
 	try = func(tries int) {
-		sc.tcp.port = (sc.tcp.port + 1) % count
-		binary.BigEndian.PutUint16(address[2:], first+sc.tcp.port)
-		_ = writeMemory(t.of.id, scratchArea, address) // otherwise the call fails
-		t.regs.Orig_rax, t.regs.Rsi, t.changed, t.toEnd = syscall.SYS_BIND, scratchArea, true, true
-		t.after = func() {
+		nw.tcp.port = (nw.tcp.port + 1) % count
+		binary.BigEndian.PutUint16(address[2:], first+nw.tcp.port)
+		_ = writeMemory(t.proc.id, scratchArea, address) // otherwise the call fails
+		t.regs.Orig_rax = syscall.SYS_BIND
+		t.regs.Rsi = scratchArea
+		t.regsDirty = true
+		t.stopAtReturn = true
+		t.onReturn = func() {
 			switch result := int64(t.regs.Rax); {
 			case result == -int64(syscall.EADDRINUSE) && tries < mostTries:
 				t.repeat(before, func() { try(tries + 1) })
 			case binds:
 				t.regs = before
 				t.answer(result)
-			default:
+			default: // the connect itself follows
 				t.repeat(before, func() {})
 			}
 		}
