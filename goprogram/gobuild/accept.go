@@ -13,55 +13,55 @@ import (
 )
 
 // readAccept reads the text after a //lockstep:accept.
-func (s *source) readAccept(d *directives, pos token.Pos, text string) {
+func (r *directiveReader) readAccept(d *directives, pos token.Pos, text string) {
 	directive, err := accept.Parse(text)
 	switch {
 	case err != nil:
-		s.refuse(pos, "%v", err)
+		r.refuse(pos, "%v", err)
 		return
-	case s.fsm == nil && !s.ForHost && (!directive.Check.IsOrdinary() || directive.Shapes != 0):
-		s.warn(pos, "//lockstep:accept has no effect here: it is for a finding about a raft.FSM")
+	case !r.isFSM && !r.ForHost && (!directive.Check.IsOrdinary() || directive.Shapes != 0):
+		r.warn(pos, "//lockstep:accept has no effect here: it is for a finding about a raft.FSM")
 		return
 	case directive.Reason == accept.Placeholder:
 		// A pasted block gets one warning.
 		const warning = "//lockstep:accept has no reason yet: replace the word " + accept.Placeholder + " in each line"
-		if !slices.ContainsFunc(s.warnings, func(w string) bool { return strings.HasSuffix(w, warning) }) {
-			s.warn(pos, warning)
+		if !slices.ContainsFunc(r.warnings, func(w string) bool { return strings.HasSuffix(w, warning) }) {
+			r.warn(pos, warning)
 		}
 	}
 
 	// The place is part of a module, which must not depend on its directory.
-	at := s.Fset.Position(pos)
+	at := r.Fset.Position(pos)
 	directive.Place = fmt.Sprintf("%s:%d", filepath.Base(at.Filename), at.Line)
 	d.accepted = append(d.accepted, directive)
 }
 
 // defectLines returns the lines of metadata.DeclarationsSection that excuse the defects of an ordinary package.
-func (s *source) defectLines(p *program) string {
-	if s.fsm != nil { // its own section has them
+func (a *annotator) defectLines(p *program) string {
+	if a.fsm != nil { // its own section has them
 		return ""
 	}
 	lines := metadata.AcceptLines(p.accepted)
 	hasProperty := slices.ContainsFunc(p.methods, func(m method) bool { return m.kind == property })
-	if !hasProperty && s.fsmSource().Candidates() != nil {
+	if !hasProperty && a.fsmSource.Candidates() != nil {
 		lines += metadata.ServerLine
 	}
 	return lines
 }
 
 // warnOfAcceptsInTests warns of each //lockstep:accept in a test file of the root package, which a module lacks.
-func (s *source) warnOfAcceptsInTests() {
-	for _, path := range TestFiles(s.Root.Dir) {
-		text, _ := s.settings.readFile(path) // go test reports an error
+func (r *directiveReader) warnOfAcceptsInTests() {
+	for _, path := range TestFiles(r.Root.Dir) {
+		text, _ := r.settings.readFile(path) // go test reports an error
 		if !strings.Contains(string(text), "lockstep:accept") {
 			continue
 		}
 
-		file, _ := parser.ParseFile(s.Fset, path, text, parser.ParseComments|parser.SkipObjectResolution)
+		file, _ := parser.ParseFile(r.Fset, path, text, parser.ParseComments|parser.SkipObjectResolution)
 		for _, group := range file.Comments {
 			for _, c := range group.List {
 				if match := directivePattern.FindStringSubmatch(c.Text); match != nil && match[1] == "accept" {
-					s.warn(c.Pos(), "//lockstep:accept has no effect in a test file, unless a test declares "+
+					r.warn(c.Pos(), "//lockstep:accept has no effect in a test file, unless a test declares "+
 						"lockstepFSM(t): move it to another file with //go:build lockstep")
 				}
 			}

@@ -2,23 +2,12 @@ package gobuild
 
 import (
 	"context"
-	"encoding/binary"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
-	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
-	"github.com/lockstep-raft/lockstep/goprogram/internal/upgrade"
 	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
-	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 	"github.com/lockstep-raft/lockstep/goprogram/module/contract"
-	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
-	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
@@ -103,79 +92,60 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 		return nil, fmt.Errorf("its Candid interface is invalid: %w", err)
 	}
 
-	files, err := s.generate(p, d)
-	if err != nil {
+	g := newGenerator(s)
+	if err := g.generate(p, d); err != nil {
 		return nil, err
 	}
 
-	table := s.jsonTable(p)
+	var table *clientjson.Table
+	if s.fsm == nil { // the clients of a raft.FSM call its own server
+		table = jsonTable(s.Code, p)
+	}
 	getsJSON := metadata.NewTakesJSON(did) || (o.GivenJSON && s.fsm == nil)
 	takesJSON := !o.NoJSON || getsJSON || table != nil || p.hasJSONValues
 	if takesJSON {
-		s.addJSON(files, p)
+		g.addJSON(p)
 	} else {
-		s.addJSONDraws(files)
+		g.addJSONDraws()
 	}
 	if o.Twins {
-		s.addTwins(files, p)
+		g.addTwins(p)
 	}
 
 	identity := metadata.Source{Compiled: p.upgrades.Config.Build}
-	if identity.Files, err = s.hashFiles(); err != nil {
+	if identity.Files, err = hashFiles(s.All, s.settings); err != nil {
 		return nil, err
 	}
 
 	// Coverage is optional, so a package that cannot be instrumented is still built.
-	m, err := s.linkCached(ctx, files, o)
+	m, err := newLinker(s).linkCached(ctx, g.files, o)
 	if err != nil && o.Cover {
 		s.warnings = append(s.warnings, dir+": there is no line coverage: "+err.Error())
-		m, err = s.linkCached(ctx, files, Options{Cache: o.Cache})
+		m, err = newLinker(s).linkCached(ctx, g.files, Options{Cache: o.Cache})
 	}
 	if err != nil {
 		return nil, err
 	}
 
 	// The sections come from the analysis, which runs every time, so they are not part of the cached module.
-	wasm := appendSection(m.Wasm, wasmprogram.PublicSection+"candid:service", did)
-	wasm = appendSection(wasm, wasmprogram.PublicSection+Metadata, strings.Join(s.userPaths(), "\n"))
-	wasm = appendSection(wasm, wasmprogram.PrivateSection+constantsMetadata, s.constantsSection())
-	wasm = appendSection(wasm, wasmprogram.PrivateSection+hints.Metadata, s.hints(p))
-	wasm = appendSection(wasm, metadata.NamesSection, p.names.JSON())
-	wasm = appendSection(wasm, metadata.DeclarationsSection,
-		metadata.Declarations(s.ownPaths(), p.upgrades.Config.Dropped, p.upgrades.Config.DroppedIn)+
-			metadata.RenameLines(p.upgrades.Renames)+s.defectLines(p))
-	wasm = appendSection(wasm, metadata.RetentionSection, p.upgrades.Retention.Encode())
-	wasm = appendSection(wasm, metadata.SourceSection, identity.Encode())
-	if s.settings.isSupported() {
-		wasm = appendSection(wasm, wasmprogram.ClockReadsSection, codec.OwnClockReads)
-	}
-	if len(p.leftOut) > 0 {
-		wasm = appendSection(wasm, wasmprogram.PrivateSection+leftOutMetadata, strings.Join(p.leftOut, "\n"))
-	}
-	if names := s.goValueMethods(p); names != nil {
-		wasm = appendSection(wasm, wasmprogram.PrivateSection+metadata.GoValuesMetadata, strings.Join(names, "\n"))
-	}
-	if len(p.periods) > 0 {
-		wasm = appendSection(wasm, metadata.PeriodicSection, p.periods.Encode())
-	}
-	if len(p.commands) > 0 {
-		wasm = appendSection(wasm, command.Section, p.commands.Encode())
-	}
+	a := newAnnotator(s)
+	wasm := a.appendAnalysis(m.Wasm, p, did, identity)
 	if table != nil {
 		wasm = appendSection(wasm, clientjson.Section, table.Encode())
 	}
-	wasm = s.appendPair(wasm, p)
+	wasm = a.appendPair(wasm, p)
 	if s.fsm != nil {
 		wasm = appendSection(wasm, metadata.FSMSection, s.describeFSM(p).Encode())
-		wasm = s.appendDispatch(wasm, m.Source)
-		m.Source = s.coverableByFSM(p, m.Source)
+		coverage := &fsmCoverage{Source: s.fsmSource(), fsm: s.fsm, files: m.Source}
+		wasm = coverage.appendDispatch(wasm)
+		m.Source = coverage.coverableByFSM(p)
 		s.warnOfLargeFSM(len(wasm))
 	}
 	if o.Twins {
-		wasm = s.finishTwins(wasm, p)
+		wasm = a.finishTwins(wasm, p)
 	}
 	if takesJSON && s.fsm == nil { // the clients of a raft.FSM are those of its own Raft
-		wasm = appendIfRoom(wasm, contract.Section, s.contractSection(p))
+		wasm = appendIfRoom(wasm, contract.Section, contractSection(s.Code, p))
 	}
 	if s.effects.Failure != nil {
 		s.warnings = append(s.warnings, fmt.Sprintf("%s: the effects of its code are unknown (%v), so some warnings are "+
@@ -186,133 +156,12 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	}
 
 	built := &Module{Wasm: wasm, Warnings: s.warnings, Source: m.Source, HasPair: s.fsm == nil && p.pair.snapshot != nil}
-	if refusal := s.timerRefusal(p); refusal != nil {
-		built.NotForClusters = fmt.Errorf("build %s: %w", dir, refusal)
-	}
 	if s.fsm != nil {
+		// Its timers are not refused: they fire behind its own Raft, and twins judge them.
 		built.explainLargeFSM = func(refusal error) error { return s.explainLargeFSM(dir, refusal) }
+	} else if refusal := timerRefusal(s.Code, p); refusal != nil {
+		built.NotForClusters = fmt.Errorf("build %s: %w", dir, refusal)
 	}
 	markBuilt(ctx, dir, o)
 	return built, nil
-}
-
-// Metadata names the metadata section that marks a module as a built Go package.
-const Metadata = wasmprogram.GoMetadata
-
-// leftOutMetadata names the metadata section that lists the methods that no message can call, for
-// workload.Module.LeftOut.
-const leftOutMetadata = Metadata + ":left-out"
-
-func (s *source) userPaths() (paths []string) {
-	for _, l := range s.All {
-		if !l.Standard {
-			paths = append(paths, l.ImportPath)
-		}
-	}
-	return paths
-}
-
-// analyze returns the package's program and its Candid interface, or all refusals.
-func (s *source) analyze() (p *program, did string, err error) {
-	var analysis *upgrade.Analysis
-	p = s.findProgram()
-	if p != nil {
-		did = s.describe(p)
-		s.findPeriods(p)
-		s.lint(p)
-		if s.fsm != nil { // the remaining warnings are about upgrades, which its own Raft does with snapshots
-			defer func(kept []string) { s.warnings = kept }(s.warnings)
-		}
-		analysis = s.checkState(p)
-		s.findCommands(p)
-	}
-
-	if len(s.refusals) > 0 {
-		return nil, "", errors.New("the package cannot run in a replica:\n" + strings.Join(s.refusals, "\n"))
-	}
-	p.upgrades, err = analysis.Finish()
-	return p, did, err
-}
-
-// linkFlags returns the flags of go build. -ldflags replaces those of GOFLAGS, of which it keeps only -X.
-// -checklinkname=0 admits the references of package guest to the runtime, and of the main package to libraries.
-func linkFlags(s *settings) []string {
-	ldflags := append([]string{"-ldflags=-buildid=", "-checklinkname=0"}, s.variables...)
-	return []string{"-buildmode=c-shared", strings.Join(ldflags, " ")}
-}
-
-// link compiles the generated files and links the module. scratch is a directory for its files.
-func (s *source) link(ctx context.Context, files overlay, scratch string) ([]byte, error) {
-	files, err := s.withRenamedMain(files)
-	if err != nil {
-		return nil, err
-	}
-
-	list, out := filepath.Join(scratch, "overlay.json"), filepath.Join(scratch, "module.wasm")
-	if err := s.settings.writeOverlay(list, files); err != nil {
-		return nil, err
-	}
-
-	// Under -mod=mod, a generated import would remove an "// indirect", and fail if a patch has overlaid go.mod.
-	args := linkFlags(s.settings)
-	if s.settings.updatesGoMod {
-		args = append(args, "-mod=readonly")
-	}
-	args = append(args, "-overlay", list, "-o", out, "./"+mainDir)
-	if _, err := goCommand(ctx, s.Root.Dir, "build", args...); err != nil {
-		return nil, err
-	}
-
-	wasm, err := os.ReadFile(out)
-	if err != nil {
-		return nil, err
-	}
-	return withProgramName(wasm), nil
-}
-
-// write writes the file for the flag -overlay at path, and the contents beside it. base has the user's own
-// replacements, which o overrides.
-func (o overlay) write(path string, base map[string]string) error {
-	replace := map[string]string{}
-	for name, contents := range o {
-		replace[name] = fmt.Sprintf("%s.%d.%s", path, len(replace), filepath.Base(name))
-		if err := os.WriteFile(replace[name], contents, 0o600); err != nil {
-			return err
-		}
-	}
-	for name, replacement := range base {
-		if _, overridden := o[name]; !overridden {
-			replace[name] = replacement
-		}
-	}
-
-	list, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(path, list, 0o600)
-}
-
-// appendSection appends a custom section to a module.
-func appendSection(wasm []byte, name, contents string) []byte {
-	section := append(append(binary.AppendUvarint(nil, uint64(len(name))), name...), contents...)
-	return append(binary.AppendUvarint(append(wasm, 0), uint64(len(section))), section...)
-}
-
-// maxMetadataBytes is the limit of package program on the names and contents of a module's icp: sections.
-const maxMetadataBytes = 1 << 20
-
-// appendIfRoom is appendSection for a section that a module can do without, and that must not get it refused.
-func appendIfRoom(wasm []byte, name, contents string) []byte {
-	size := len(name) + len(contents)
-	for name, contents := range gostate.CustomSections(wasm) {
-		if strings.HasPrefix(name, "icp:") {
-			size += len(name) + len(contents)
-		}
-	}
-
-	if size > maxMetadataBytes {
-		return wasm
-	}
-	return appendSection(wasm, name, contents)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // burstFile returns the file of the main package that exports metadata.BurstExport.
-func (s *source) burstFile(p *program, guestPath string) []byte {
+func burstFile(p *program, guestPath string) []byte {
 	var updates strings.Builder
 	var invariants, atRest []int
 	for i, m := range p.methods {

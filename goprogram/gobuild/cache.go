@@ -15,12 +15,12 @@ import (
 )
 
 // linkCached is like linkWith, but takes the module from o.Cache if none of its inputs has changed.
-func (s *source) linkCached(ctx context.Context, files overlay, o Options) (m Module, err error) {
+func (l *linker) linkCached(ctx context.Context, files overlay, o Options) (m Module, err error) {
 	if o.Cache == nil {
-		return s.linkWith(ctx, files, o)
+		return l.linkWith(ctx, files, o)
 	}
 
-	key, err := s.linkKey(ctx, files, o)
+	key, err := l.linkKey(ctx, files, o)
 	if err != nil {
 		return m, err
 	}
@@ -29,14 +29,14 @@ func (s *source) linkCached(ctx context.Context, files overlay, o Options) (m Mo
 		return m, nil
 	}
 
-	if m, err = s.linkWith(ctx, files, o); err != nil {
+	if m, err = l.linkWith(ctx, files, o); err != nil {
 		return m, err
 	}
 
 	// A file that was edited since go list ran would put the new program under the key of the old one.
-	if now, err := list(ctx, s.Root.Dir); err == nil {
+	if now, err := list(ctx, l.Root.Dir); err == nil {
 		var entry bytes.Buffer
-		current := &source{Code: &gosource.Code{All: now, Root: s.Root}, settings: s.settings}
+		current := &linker{Code: &gosource.Code{All: now, Root: l.Root}, settings: l.settings}
 		same, _ := current.linkKey(ctx, files, o)
 		if same == key && gob.NewEncoder(&entry).Encode(m) == nil {
 			o.Cache.Put(key, entry.Bytes())
@@ -46,15 +46,15 @@ func (s *source) linkCached(ctx context.Context, files overlay, o Options) (m Mo
 }
 
 // linkWith links the module, instrumented if o.Cover is set.
-func (s *source) linkWith(ctx context.Context, files overlay, o Options) (m Module, err error) {
+func (l *linker) linkWith(ctx context.Context, files overlay, o Options) (m Module, err error) {
 	err = withScratch("lockstep-build-", func(scratch string) (err error) {
 		if o.Cover {
 			files = maps.Clone(files)
-			if m.Source, err = s.cover(ctx, files, scratch); err != nil {
+			if m.Source, err = l.cover(ctx, files, scratch); err != nil {
 				return err
 			}
 		}
-		m.Wasm, err = s.link(ctx, files, scratch)
+		m.Wasm, err = l.link(ctx, files, scratch)
 		return err
 	})
 	return m, err
@@ -67,8 +67,8 @@ const cacheVersion = 2
 // compiler and its flags. The main package also depends on the GODEBUG defaults of go.mod or go.work.
 //
 // Modules are built with -trimpath, so the key has no path of the checkout, and a fresh clone finds the module too.
-func (s *source) linkKey(ctx context.Context, files overlay, o Options) (string, error) {
-	cmd := newTargetCommand(ctx, s.Root.Dir, "env", "GOMOD", "GOWORK", "GOVERSION", "GOROOT", "GOFLAGS",
+func (l *linker) linkKey(ctx context.Context, files overlay, o Options) (string, error) {
+	cmd := newTargetCommand(ctx, l.Root.Dir, "env", "GOMOD", "GOWORK", "GOVERSION", "GOROOT", "GOFLAGS",
 		"GOEXPERIMENT", "GOFIPS140", "GOWASM")
 	settings, err := cmd.Output()
 	if err != nil {
@@ -79,17 +79,17 @@ func (s *source) linkKey(ctx context.Context, files overlay, o Options) (string,
 	goWork, rest, _ := strings.Cut(rest, "\n")
 
 	h := sha256.New()
-	fmt.Fprintf(h, "%d %t %q %q %q\n", cacheVersion, o.Cover, linkFlags(s.settings), o.Flags.Args, rest)
-	for _, path := range []string{s.settings.modfile, goMod, goWork} {
-		text, _ := s.settings.readFile(path) // GOWORK may be "" or "off"
+	fmt.Fprintf(h, "%d %t %q %q %q\n", cacheVersion, o.Cover, linkFlags(l.settings), o.Flags.Args, rest)
+	for _, path := range []string{l.settings.modfile, goMod, goWork} {
+		text, _ := l.settings.readFile(path) // GOWORK may be "" or "off"
 		fmt.Fprintf(h, "%q\n", text)
 	}
-	for _, l := range s.All {
-		fmt.Fprintln(h, l.ImportPath, l.BuildID)
+	for _, listed := range l.All {
+		fmt.Fprintln(h, listed.ImportPath, listed.BuildID)
 	}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		place := name
-		if relative, err := filepath.Rel(s.Root.Dir, name); err == nil {
+		if relative, err := filepath.Rel(l.Root.Dir, name); err == nil {
 			place = relative
 		}
 		fmt.Fprintf(h, "%q %x\n", place, sha256.Sum256(files[name]))

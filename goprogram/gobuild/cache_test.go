@@ -79,7 +79,7 @@ func TestCacheKeyFollowsTheInputs(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", c.name, err)
 		}
-		key, err := s.linkKey(t.Context(), generated, o)
+		key, err := newLinker(s).linkKey(t.Context(), generated, o)
 		if err != nil || seen[key] != "" {
 			t.Errorf("%s: key %q, as for %q: %v", c.name, key, seen[key], err)
 		}

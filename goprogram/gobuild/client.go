@@ -56,7 +56,7 @@ func (c Client) writeIf(ctx context.Context, dir string,
 			if err != nil {
 				return explainFailure(ctx, dir, err)
 			}
-			p, err := s.clientProgram(c)
+			p, err := c.programOf(s)
 			if err == nil && isWanted() {
 				written, err = goclient.Write(p, c.Dir)
 			}
@@ -70,8 +70,8 @@ func (c Client) writeIf(ctx context.Context, dir string,
 	return written, warnings, nil
 }
 
-// clientProgram returns the program as its client sees it. Properties are for tests, so it leaves them out.
-func (s *source) clientProgram(c Client) (goclient.Program, error) {
+// programOf returns the program as its client sees it. Properties are for tests, so it leaves them out.
+func (c Client) programOf(s *source) (goclient.Program, error) {
 	if s.fsm != nil {
 		return goclient.Program{}, errors.New("it is a raft.FSM, whose clients are those of its own server")
 	}
@@ -87,13 +87,12 @@ func (s *source) clientProgram(c Client) (goclient.Program, error) {
 		return goclient.Program{}, err
 	}
 
-	client := goclient.Program{Name: c.Program, Path: s.Root.ImportPath, Sentinels: s.sentinels(), Warn: s.warn,
-		CanImport: func(path string) bool {
-			return s.isVisibleFrom(clientDir, path) && !s.importChangesGoMod(clientDir, path)
-		}}
+	rules := clientImports{Code: s.Code, dir: clientDir, updatesGoMod: s.settings.updatesGoMod}
+	client := goclient.Program{Name: c.Program, Path: s.Root.ImportPath, Sentinels: sentinels(s.Code), Warn: s.warn,
+		CanImport: rules.allows}
 	client.Lossy = p.lossy
-	client.Locate = func(pos token.Pos, text string) string { return s.add(nil, pos, text)[0] }
-	s.warnOfErrorTypes()
+	client.Locate = func(pos token.Pos, text string) string { return withPosition(s.Fset, pos, text) }
+	warnOfErrorTypes(s.Code, &s.diagnostics)
 
 	for _, m := range p.methods {
 		if m.kind == property {
@@ -108,30 +107,43 @@ func (s *source) clientProgram(c Client) (goclient.Program, error) {
 	return client, nil
 }
 
-// isVisibleFrom reports whether a package in dir may import the one with the given path. An internal package is visible
+// clientImports decides which of the program's packages a generated client may import.
+type clientImports struct {
+	*gosource.Code
+	// dir is the client's directory, without symbolic links.
+	dir string
+	// updatesGoMod is set under -mod=mod.
+	updatesGoMod bool
+}
+
+func (c clientImports) allows(path string) bool {
+	return c.isVisible(path) && !c.importChangesGoMod(path)
+}
+
+// isVisible reports whether a package in dir may import the one with the given path. An internal package is visible
 // below the parent of its directory "internal".
-func (s *source) isVisibleFrom(dir, path string) bool {
+func (c clientImports) isVisible(path string) bool {
 	parent, isInternal := gosource.InternalParent(path)
 	if !isInternal {
 		return true
 	}
-	i := slices.IndexFunc(s.Users, func(p *gosource.Checked) bool { return p.ImportPath == path })
+	i := slices.IndexFunc(c.Users, func(p *gosource.Checked) bool { return p.ImportPath == path })
 	if i < 0 {
 		return false
 	}
 
 	up := strings.Repeat("/..", 1+strings.Count(path[len(parent):], "/"))
-	return isWithin(dir, filepath.Join(realPath(s.Users[i].Dir), up))
+	return isWithin(c.dir, filepath.Join(realPath(c.Users[i].Dir), up))
 }
 
 // importChangesGoMod reports whether the user's go.mod would have to change, or the user's next go command would change
 // it, if a package in dir imported path. A dir outside the program's module has another go.mod, which is not known.
-func (s *source) importChangesGoMod(dir, path string) bool {
-	m := s.ModuleOf(path)
-	if m == nil || !isWithin(dir, realPath(s.Root.Module.Dir)) {
+func (c clientImports) importChangesGoMod(path string) bool {
+	m := c.ModuleOf(path)
+	if m == nil || !isWithin(c.dir, realPath(c.Root.Module.Dir)) {
 		return false
 	}
-	return s.IsUnlisted(path) || (m.Indirect && s.settings.updatesGoMod)
+	return c.IsUnlisted(path) || (m.Indirect && c.updatesGoMod)
 }
 
 func isWithin(dir, parent string) bool {

@@ -8,32 +8,49 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
 	"github.com/lockstep-raft/lockstep/goprogram/internal/infer"
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
 )
 
+// commandFinder finds the commands that a program's methods decode from their arguments, as the Apply of a raft.FSM
+// decodes JSON from the data of a log entry. A search needs their forms to generate arguments that decode.
+type commandFinder struct {
+	*gosource.Code
+	*diagnostics
+	classifier *typeClassifier
+	// fsm is the raft.FSM that is the program, or nil.
+	fsm *raftfsm.Machine
+}
+
+func newCommandFinder(s *source) *commandFinder {
+	return &commandFinder{Code: s.Code, diagnostics: &s.diagnostics, classifier: &s.classifier, fsm: s.fsm}
+}
+
 // findCommands describes the commands that the program's methods decode from their arguments.
-func (s *source) findCommands(p *program) {
+func (f *commandFinder) findCommands(p *program) {
 	// The module decodes no command itself, so it need not know their oneofs.
-	defer func(known []*types.Named) { s.oneofs = known }(slices.Clone(s.oneofs))
-	program := infer.New(infer.Source{Code: s.Code, Constructor: p.constructor,
-		Examples: s.parserExamples, OneofCases: s.oneofCases, IsJSONValue: s.isJSONValue})
+	defer func(known []*types.Named) { f.classifier.oneofs = known }(slices.Clone(f.classifier.oneofs))
+	examples := func(parser types.Object) []string { return parserExamples(f.Code, parser) }
+	program := infer.New(infer.Source{Code: f.Code, Constructor: p.constructor,
+		Examples: examples, OneofCases: f.classifier.oneofCases, IsJSONValue: f.classifier.isJSONValue})
 
 	p.commands = command.Methods{}
 	for _, m := range p.methods {
 		directives := p.directed[m.fn.Origin()]
 		for _, d := range directives {
 			if !program.Carries(d) {
-				s.refuse(m.fn.Pos(), "//lockstep:command: %s cannot carry the type %s", d.Format, s.TypeName(d.Type))
+				f.refuse(m.fn.Pos(), "//lockstep:command: %s cannot carry the type %s", d.Format, f.TypeName(d.Type))
 			}
 		}
 
 		var found *command.Method
 		if directives == nil {
-			found = s.inferCommands(program, m)
+			found = f.inferCommands(program, m)
 		} else if found = program.Directed(m.fn, gotypes.Params(m.fn), directives); found == nil {
-			s.refuse(m.fn.Pos(), "%s has //lockstep:command, but no parameter that is a []byte or a string", m.fn.Name())
+			f.refuse(m.fn.Pos(), "%s has //lockstep:command, but no parameter that is a []byte or a string", m.fn.Name())
 		}
 
 		// A token is encoded to pass through URLs.
@@ -45,18 +62,18 @@ func (s *source) findCommands(p *program) {
 }
 
 // inferCommands returns the commands that m decodes, or nil.
-func (s *source) inferCommands(program *infer.Program, m method) *command.Method {
+func (f *commandFinder) inferCommands(program *infer.Program, m method) *command.Method {
 	if m.isGuessed || m.fn == skipToIndex {
 		return nil
 	}
 	found := program.Method(m.fn, gotypes.Params(m.fn))
-	if s.fsm == nil || s.fsm.ApplyBatch == nil || m.kind != update {
+	if f.fsm == nil || f.fsm.ApplyBatch == nil || m.kind != update {
 		return found
 	}
 
 	// Apply takes the same commands as ApplyBatch, and a walk through it loses less. But Raft never calls it, so it may
 	// be a stub.
-	apply := s.adapterMethod("ApplyAlone")
+	apply := adapterMethod(f.Code, "ApplyAlone")
 	alone := program.Method(apply, gotypes.Params(apply))
 	if alone == nil || found != nil && len(found.Forms) > len(alone.Forms) {
 		return found
@@ -95,38 +112,39 @@ const commandSyntax = "want //lockstep:command FORMAT TYPE, where FORMAT is json
 	"If a byte before the encoding says its kind, add that constant"
 
 // readCommand parses the words of a directive //lockstep:command, which stands at pos in pkg.
-func (s *source) readCommand(pkg *types.Package, pos token.Pos, words []string) (d infer.Directive, ok bool) {
+func (r *directiveReader) readCommand(pkg *types.Package, pos token.Pos,
+	words []string) (d infer.Directive, ok bool) {
 	d.Package = pkg
 	if len(words) > 0 {
 		d.Format = command.Format(strings.ToLower(words[0]))
 	}
 	isFormat := slices.Contains(commandFormats, d.Format)
 	if len(words) < 2 || len(words) > 3 || !isFormat {
-		s.refuse(pos, commandSyntax)
+		r.refuse(pos, commandSyntax)
 		return d, false
 	}
 
-	named, err := types.Eval(s.Fset, pkg, pos, words[1])
+	named, err := types.Eval(r.Fset, pkg, pos, words[1])
 	if err != nil || !named.IsType() {
-		s.refuse(pos, "//lockstep:command: %s is no type in this file", words[1])
+		r.refuse(pos, "//lockstep:command: %s is no type in this file", words[1])
 		return d, false
 	}
 	d.Type = gotypes.WithoutPointer(named.Type)
 	if generic, ok := d.Type.(*types.Named); ok && generic.TypeParams().Len() > generic.TypeArgs().Len() {
-		s.refuse(pos, "//lockstep:command: %s needs its type arguments", words[1])
+		r.refuse(pos, "//lockstep:command: %s needs its type arguments", words[1])
 		return d, false
 	}
 	if d.Format == command.Protobuf && !infer.HasProtobufTags(d.Type) && !gotypes.IsMessage(d.Type) {
-		s.refuse(pos, "//lockstep:command: %s is no protobuf message", words[1])
+		r.refuse(pos, "//lockstep:command: %s is no protobuf message", words[1])
 		return d, false
 	}
 	if len(words) == 2 {
 		return d, true
 	}
 
-	kind, err := types.Eval(s.Fset, pkg, pos, "byte("+words[2]+")")
+	kind, err := types.Eval(r.Fset, pkg, pos, "byte("+words[2]+")")
 	if err != nil || kind.Value == nil {
-		s.refuse(pos, "//lockstep:command: %s is no constant from 0 to 255", words[2])
+		r.refuse(pos, "//lockstep:command: %s is no constant from 0 to 255", words[2])
 		return d, false
 	}
 	n, _ := constant.Uint64Val(kind.Value)

@@ -220,8 +220,9 @@ func TestCommandsDoNotDependOnTheRun(t *testing.T) {
 	}
 	for range 5 {
 		p := s.findProgram()
-		s.describe(p)
-		if s.findCommands(p); p.commands.Encode() != analyzeStyles(t).section {
+		newDescriber(s).describe(p)
+		newCommandFinder(s).findCommands(p)
+		if p.commands.Encode() != analyzeStyles(t).section {
 			t.Fatal("two analyses of the same source differ")
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 )
 
@@ -29,18 +30,18 @@ func ConstantsOf(p *wasmprogram.Program) Constants {
 }
 
 // constants returns the values of the constant expressions in the user's packages, beginning with the root.
-func (s *source) constants() (c Constants) {
+func constants(code *gosource.Code) (c Constants) {
 	visit := func(n ast.Node) bool {
-		if call, ok := n.(*ast.CallExpr); ok && s.makesMessage(call) {
+		if call, ok := n.(*ast.CallExpr); ok && makesMessage(code, call) {
 			return false
 		}
-		if e, ok := n.(ast.Expr); ok && s.Info.Types[e].Value != nil {
-			addValue(&c, s.Info.Types[e].Value)
+		if e, ok := n.(ast.Expr); ok && code.Info.Types[e].Value != nil {
+			addValue(&c, code.Info.Types[e].Value)
 			return false
 		}
 		return true
 	}
-	for _, p := range slices.Backward(s.Users) {
+	for _, p := range slices.Backward(code.Users) {
 		for _, file := range p.Files {
 			ast.Inspect(file, visit)
 		}
@@ -50,8 +51,8 @@ func (s *source) constants() (c Constants) {
 
 // makesMessage reports whether call creates an error, whose text no argument is compared with. It knows only
 // the standard library, so the messages of other libraries become constants, which are useless but harmless.
-func (s *source) makesMessage(call *ast.CallExpr) bool {
-	name := s.CalleeName(call)
+func makesMessage(code *gosource.Code, call *ast.CallExpr) bool {
+	name := code.CalleeName(call)
 	return name == "errors.New" || name == "fmt.Errorf"
 }
 
@@ -80,7 +81,7 @@ func addConstant[T comparable](list []T, v T) []T {
 }
 
 // constantsSection returns the contents of the section constantsMetadata.
-func (s *source) constantsSection() string {
-	text, _ := json.Marshal(s.constants()) // integers and strings always marshal
+func constantsSection(code *gosource.Code) string {
+	text, _ := json.Marshal(constants(code)) // integers and strings always marshal
 	return string(text)
 }

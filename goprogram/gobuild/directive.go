@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
 	"github.com/lockstep-raft/lockstep/goprogram/internal/infer"
 	"github.com/lockstep-raft/lockstep/goprogram/internal/upgrade"
@@ -46,22 +47,38 @@ var everyInProse = regexp.MustCompile(`(?i)^//\s*lockstep:\s+every(\s+\D|\s*$)`)
 // directiveNames lists the cases of readDirective, for messages.
 var directiveNames = []string{"query", "every", "command", "ignore", "local", "accept", "drop", "migrate", "version"}
 
-func (s *source) readDirectives() directives {
+// directiveReader parses the directives in the user's packages, and refuses a wrong place or argument.
+type directiveReader struct {
+	*gosource.Code
+	*diagnostics
+	settings *settings
+	// upgrades is the input of package upgrade, which reads drop, version and migrate.
+	upgrades *upgrade.Source
+	// isFSM is set if the program is a raft.FSM.
+	isFSM bool
+}
+
+func newDirectiveReader(s *source) *directiveReader {
+	return &directiveReader{Code: s.Code, diagnostics: &s.diagnostics, settings: s.settings,
+		upgrades: s.upgradeSource(), isFSM: s.fsm != nil}
+}
+
+func (r *directiveReader) readDirectives() directives {
 	d := directives{queries: map[types.Object]bool{}, ignored: map[types.Object]bool{},
-		forUpgrades: upgrade.NewDirectives(s.upgradeSource()), directed: map[types.Object][]infer.Directive{}}
-	for _, p := range s.Users {
+		forUpgrades: upgrade.NewDirectives(r.upgrades), directed: map[types.Object][]infer.Directive{}}
+	for _, p := range r.Users {
 		for _, file := range p.Files {
-			refusals, warnings := s.refusals, s.warnings
-			documented, fields := s.documented(file), documentedFields(p.ImportPath, file)
+			refusals, warnings := r.refusals, r.warnings
+			objects, fields := documented(r.Code, file), documentedFields(p.ImportPath, file)
 			for _, group := range file.Comments {
 				for _, c := range group.List {
-					s.readDirective(&d, c, documented[group], fields[group])
+					r.readDirective(&d, c, objects[group], fields[group])
 				}
 			}
 
 			// A newer version's directives may name what this one lacks. Its own build checks them.
-			if s.ForHost && s.settings.borrowed.has(s.Fset.File(file.FileStart).Name()) {
-				s.refusals, s.warnings = refusals, warnings
+			if r.ForHost && r.settings.borrowed.has(r.Fset.File(file.FileStart).Name()) {
+				r.refusals, r.warnings = refusals, warnings
 			}
 		}
 	}
@@ -69,16 +86,16 @@ func (s *source) readDirectives() directives {
 }
 
 // documented maps the comments of a file's methods and package variables to those objects.
-func (s *source) documented(file *ast.File) map[*ast.CommentGroup][]types.Object {
+func documented(code *gosource.Code, file *ast.File) map[*ast.CommentGroup][]types.Object {
 	objects := map[*ast.CommentGroup][]types.Object{}
 	for _, decl := range file.Decls {
 		if fn, ok := decl.(*ast.FuncDecl); ok && (fn.Recv != nil || fn.Name.Name == raftfsm.Function) {
-			objects[fn.Doc] = append(objects[fn.Doc], s.Info.Defs[fn.Name])
+			objects[fn.Doc] = append(objects[fn.Doc], code.Info.Defs[fn.Name])
 		}
 	}
 	for group, names := range documentedValues(file) {
 		for _, name := range names {
-			objects[group] = append(objects[group], s.Info.Defs[name])
+			objects[group] = append(objects[group], code.Info.Defs[name])
 		}
 	}
 	return objects
@@ -104,9 +121,10 @@ func documentedValues(file *ast.File) map[*ast.CommentGroup][]*ast.Ident {
 }
 
 // readDirective reads the comment c, which documents the given objects or fields of a struct.
-func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Object, structFields []metadata.Field) {
+func (r *directiveReader) readDirective(d *directives, c *ast.Comment, objects []types.Object,
+	structFields []metadata.Field) {
 	if spaced := spacedPattern.FindStringSubmatch(c.Text); spaced != nil && !everyInProse.MatchString(c.Text) {
-		s.warn(c.Pos(), "this comment has no effect: for //lockstep:%s, remove the space after the colon",
+		r.warn(c.Pos(), "this comment has no effect: for //lockstep:%s, remove the space after the colon",
 			strings.ToLower(spaced[1]))
 	}
 	match := directivePattern.FindStringSubmatch(c.Text)
@@ -117,41 +135,41 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 	switch word, fields := strings.ToLower(match[1]), withoutRemark(strings.Fields(match[2])); word {
 	case "query":
 		if len(objects) != 1 || !isMethod(objects[0]) {
-			s.refuse(c.Pos(), "//lockstep:query must stand directly above a method")
+			r.refuse(c.Pos(), "//lockstep:query must stand directly above a method")
 			return
 		}
 		d.queries[objects[0]] = true
 	case "every":
-		s.readEvery(d, c.Pos(), objects, fields)
+		r.readEvery(d, c.Pos(), objects, fields)
 	case "command":
 		if len(objects) != 1 || !isMethod(objects[0]) {
-			s.refuse(c.Pos(), "//lockstep:command must stand directly above a method")
-		} else if directive, ok := s.readCommand(objects[0].Pkg(), c.Pos(), fields); ok {
+			r.refuse(c.Pos(), "//lockstep:command must stand directly above a method")
+		} else if directive, ok := r.readCommand(objects[0].Pkg(), c.Pos(), fields); ok {
 			d.directed[objects[0]] = append(d.directed[objects[0]], directive)
 		}
 	case "ignore":
 		if len(objects) == 0 {
-			s.refuse(c.Pos(), "//lockstep:ignore must stand directly above a method or a package variable")
+			r.refuse(c.Pos(), "//lockstep:ignore must stand directly above a method or a package variable")
 		}
 		for _, o := range objects {
 			d.ignored[o] = true
 		}
 	case "local":
 		if len(structFields) == 0 {
-			s.readLocalNames(d, c.Pos(), fields)
+			r.readLocalNames(d, c.Pos(), fields)
 		}
 		d.local = append(d.local, structFields...)
 	case "accept":
 		if len(fields) > 1 && fields[0] == "lossy:" {
 			d.lossy = append(d.lossy, fields[1:]...)
 		} else {
-			s.readAccept(d, c.Pos(), match[2])
+			r.readAccept(d, c.Pos(), match[2])
 		}
 	case "version":
 		d.forUpgrades.ReadVersion(c.Pos(), fields)
 	case "migrate":
 		if len(objects) != 1 || !isMethod(objects[0]) {
-			s.refuse(c.Pos(), "//lockstep:migrate must stand directly above a method of the state, or of a struct in it")
+			r.refuse(c.Pos(), "//lockstep:migrate must stand directly above a method of the state, or of a struct in it")
 			return
 		}
 		d.ignored[objects[0]] = true // no client may call it
@@ -161,7 +179,7 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 		d.dropped = append(d.dropped, fields...)
 	default:
 		last := len(directiveNames) - 1
-		s.refuse(c.Pos(), "unknown directive //lockstep:%s: want %s or %s", match[1],
+		r.refuse(c.Pos(), "unknown directive //lockstep:%s: want %s or %s", match[1],
 			strings.Join(directiveNames[:last], ", "), directiveNames[last])
 	}
 }

@@ -7,6 +7,19 @@
 //
 // Package gosource holds the types and syntax. Package upgrade finds in them what would fail an upgrade (upgrade.go).
 //
+// Type source holds a loaded package and its diagnostics. Each step of a build is a type that takes the parts of the
+// source that it needs:
+//
+//	directiveReader  directive.go  parses the //lockstep: comments
+//	programFinder    program.go    finds New, the updates, the queries and the properties
+//	typeClassifier   jsonvalue.go  decides how a message carries a Go type
+//	describer        interface.go  writes the Candid interface
+//	linter           lint.go       warns of code that behaves differently in a replica
+//	commandFinder    command.go    finds the commands that methods decode from bytes
+//	generator        generate.go   writes the main package and the other added files
+//	linker           link.go       runs go build, or takes the module from a cache
+//	annotator        sections.go   appends the custom sections that describe the program
+//
 // A dependency that lacks something on wasip1 is built from a patched copy (patch.go).
 //
 // A raft.FSM becomes a program through the adapter of package raftfsm (fsm_load.go, fsm.go). A refusal is
@@ -33,7 +46,7 @@ package gobuild
 //
 //  1. In `goprogram/gobuild/directive.go`, extend `directives`, `readDirective` and `directiveNames`. Call `refuse` for
 //     a wrong place or argument: an ignored directive would change the program silently.
-//  2. Use it in `findProgram` for an ordinary package, and in `findFSMProgram` for a `raft.FSM`.
+//  2. Use it in `findOrdinaryProgram` for an ordinary package, and in `findFSMProgram` for a `raft.FSM`.
 //  3. Pass it to the module in `guestSettings`, to native tests in `Package`, and to the module's readers in
 //     `goprogram/module/metadata`, as needed. Readers must accept older modules, which lack it.
 //  4. Test its effect, and add each misuse to `goprogram/gobuild/testdata/refused/refused.go`.

@@ -5,6 +5,7 @@ import (
 	"go/types"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
@@ -15,9 +16,9 @@ const maxEnumNames = 1024
 
 // enums returns the names of the constants of each integer type that a variable, field, parameter or result of the
 // user's has.
-func (s *source) enums() hints.Enums {
+func enums(code *gosource.Code) hints.Enums {
 	var declared []types.Type
-	for _, o := range s.Info.Defs {
+	for _, o := range code.Info.Defs {
 		switch o := o.(type) {
 		case *types.Var:
 			declared = append(declared, types.Unalias(o.Type()))
@@ -33,7 +34,7 @@ func (s *source) enums() hints.Enums {
 	all := hints.Enums{}
 	for _, t := range ordered.Closure(withoutFields, declared...) {
 		if named, ok := t.(*types.Named); ok && gotypes.IsEnum(named) {
-			if names := s.constantNames(named); len(names) > 0 {
+			if names := constantNames(code, named); len(names) > 0 {
 				all[gotypes.QualifiedName(named)] = names
 			}
 		}
@@ -42,9 +43,9 @@ func (s *source) enums() hints.Enums {
 }
 
 // constantNames returns the names of the constants of type t by their values. Of two equal ones, the first counts.
-func (s *source) constantNames(t *types.Named) map[string]string {
-	constants := s.ConstantsOf(t)
-	position := func(c *types.Const) int { return s.Fset.Position(c.Pos()).Line }
+func constantNames(code *gosource.Code, t *types.Named) map[string]string {
+	constants := code.ConstantsOf(t)
+	position := func(c *types.Const) int { return code.Fset.Position(c.Pos()).Line }
 	slices.SortStableFunc(constants, func(a, b *types.Const) int { return cmp.Compare(position(a), position(b)) })
 
 	names := map[string]string{}

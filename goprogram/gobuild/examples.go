@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
@@ -61,14 +62,14 @@ func formatOf(o types.Object) []string {
 }
 
 // parserExamples returns texts that a method is likely to accept.
-func (s *source) parserExamples(method types.Object) []string {
-	return slices.Concat(s.parserTexts(method))
+func parserExamples(code *gosource.Code, method types.Object) []string {
+	return slices.Concat(parserTexts(code, method))
 }
 
 // parserTexts returns the texts that a method's source suggests. If those are fewer than two, guesses has one of every
 // format.
-func (s *source) parserTexts(method types.Object) (suggested, guesses []string) {
-	f := exampleFinder{source: s, seen: map[types.Object]bool{}}
+func parserTexts(code *gosource.Code, method types.Object) (suggested, guesses []string) {
+	f := exampleFinder{Code: code, seen: map[types.Object]bool{}}
 	f.visit(method)
 
 	n := len(f.examples)
@@ -83,7 +84,7 @@ func (s *source) parserTexts(method types.Object) (suggested, guesses []string) 
 
 // exampleFinder collects examples from the code that an UnmarshalText method uses.
 type exampleFinder struct {
-	*source
+	*gosource.Code
 	seen     map[types.Object]bool
 	examples []string
 }
@@ -119,7 +120,7 @@ func (f *exampleFinder) visit(o types.Object) {
 var parsingMethod = regexp.MustCompile(`^(Unmarshal|SetString|Parse|Scan)`)
 
 func (f *exampleFinder) inspect(n ast.Node) bool {
-	if call, ok := n.(*ast.CallExpr); ok && f.makesMessage(call) {
+	if call, ok := n.(*ast.CallExpr); ok && makesMessage(f.Code, call) {
 		return false
 	}
 	if e, ok := n.(ast.Expr); ok && f.Info.Types[e].Value != nil {

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
@@ -18,12 +19,14 @@ import (
 
 // This file makes a program of a raft.FSM.
 
-func (s *source) adapterPath() string { return filepath.Join(s.Root.Dir, metadata.AdapterFile) }
+func adapterPath(code *gosource.Code) string {
+	return filepath.Join(code.Root.Dir, metadata.AdapterFile)
+}
 
 // addAdapter adds the machine's adapter to the root package, so that the analysis follows a command through it.
 func (s *source) addAdapter(args ...string) error {
 	s.adapter = []byte(LanguageVersion + s.fsm.Adapter(args...))
-	file, err := parser.ParseFile(s.Fset, s.adapterPath(), s.adapter, parser.SkipObjectResolution)
+	file, err := parser.ParseFile(s.Fset, adapterPath(s.Code), s.adapter, parser.SkipObjectResolution)
 	if err == nil {
 		err = s.AddToRoot(file)
 	}
@@ -34,16 +37,16 @@ func (s *source) addAdapter(args ...string) error {
 	return nil
 }
 
-func (s *source) adapterMethod(name string) *types.Func {
-	return gotypes.Method(s.Root.Types.Scope().Lookup(raftfsm.AdapterType).Type(), name)
+func adapterMethod(code *gosource.Code, name string) *types.Func {
+	return gotypes.Method(code.Root.Types.Scope().Lookup(raftfsm.AdapterType).Type(), name)
 }
 
 // newFSMProgram returns the program of a machine, with only the method that applies an entry.
-func (s *source) newFSMProgram(constructor *types.Func) *program {
-	p := &program{directives: s.readDirectives(), state: types.NewPointer(s.fsm.Type), constructor: constructor}
+func (f *programFinder) newFSMProgram(constructor *types.Func) *program {
+	p := &program{directives: f.reader.readDirectives(), state: types.NewPointer(f.fsm.Type), constructor: constructor}
 
-	apply := s.adapterMethod("Apply")
-	for _, fn := range []*types.Func{s.fsm.Apply, s.fsm.ApplyBatch, s.fsm.Constructor} {
+	apply := adapterMethod(f.Code, "Apply")
+	for _, fn := range []*types.Func{f.fsm.Apply, f.fsm.ApplyBatch, f.fsm.Constructor} {
 		if fn != nil {
 			p.directed[apply] = append(p.directed[apply], p.directed[fn.Origin()]...)
 		}
@@ -53,27 +56,25 @@ func (s *source) newFSMProgram(constructor *types.Func) *program {
 }
 
 // findFSMProgram is findProgram for a machine.
-func (s *source) findFSMProgram() *program {
-	p := s.newFSMProgram(s.Root.Types.Scope().Lookup(raftfsm.AdapterNew).(*types.Func))
+func (f *programFinder) findFSMProgram() *program {
+	p := f.newFSMProgram(f.Root.Types.Scope().Lookup(raftfsm.AdapterNew).(*types.Func))
 	p.methods = append(p.methods,
 		method{fn: skipToIndex, name: metadata.SkipExport, kind: update, receiver: "guest.RaftLog"})
 
-	s.addFSMMethods(p, s.fsm.Type, "")
-	if base := s.fsm.Base; base != nil {
-		s.addFSMMethods(p, base, baseReceiver)
+	f.addFSMMethods(p, f.fsm.Type, "")
+	if base := f.fsm.Base; base != nil {
+		f.addFSMMethods(p, base, baseReceiver)
 
 		// A field that is local in one of the two types is local in the other.
-		other := map[string]string{base.Obj().Name(): s.fsm.Name(), s.fsm.Name(): base.Obj().Name()}
-		for i, f := range p.local {
-			if f.Package == s.Root.ImportPath {
-				p.local[i].SameAs = other[f.Type]
+		other := map[string]string{base.Obj().Name(): f.fsm.Name(), f.fsm.Name(): base.Obj().Name()}
+		for i, field := range p.local {
+			if field.Package == f.Root.ImportPath {
+				p.local[i].SameAs = other[field.Type]
 			}
 		}
 	}
 
-	s.finishProgram(p)
-	s.omitUnreachedPatches(p)
-	s.warnOfAcceptsInTests()
+	f.finishProgram(p)
 	return p
 }
 
@@ -83,15 +84,15 @@ var skipToIndex = types.NewFunc(token.NoPos, nil, "SkipToIndex", types.NewSignat
 	types.NewTuple(types.NewParam(token.NoPos, nil, "", types.Universe.Lookup("error").Type())), false))
 
 // addFSMMethods adds the properties, queries and getters of t. receiver is as in method.
-func (s *source) addFSMMethods(p *program, t *types.Named, receiver string) {
-	for _, m := range s.exportedMethods(p, types.NewPointer(t)) {
+func (f *programFinder) addFSMMethods(p *program, t *types.Named, receiver string) {
+	for _, m := range f.exportedMethods(p, types.NewPointer(t)) {
 		m.receiver = receiver
-		if p.takesForGetter(s.fsm, m) {
+		if p.takesForGetter(f.fsm, m) {
 			m.kind = query
 			m.isGuessed = true
 		}
 		if m.kind != update {
-			s.addMethod(p, m)
+			f.addMethod(p, m)
 		}
 	}
 }
@@ -113,12 +114,13 @@ func (in *Inspection) Getters() (names []string) {
 	if in.Result == nil {
 		return nil
 	}
-	p := &program{directives: in.source.readDirectives()}
+	finder := newProgramFinder(in.source)
+	p := &program{directives: finder.reader.readDirectives()}
 
 	// A method of the machine hides one of its Base with the same name.
 	seen := map[string]bool{}
 	for _, t := range in.Result.Types() {
-		for _, m := range in.source.exportedMethods(p, types.NewPointer(t)) {
+		for _, m := range finder.exportedMethods(p, types.NewPointer(t)) {
 			isGetter := m.kind == query || p.takesForGetter(in.Result, m) && in.Source.Failure == nil
 			if name := m.fn.Name(); isGetter && !seen[name] {
 				names = append(names, name)
@@ -134,16 +136,17 @@ func (in *Inspection) Risks() []string {
 	if !in.Source.IsTest(in.Function.Pos()) {
 		return nil
 	}
-	return in.source.risks(&program{directives: in.source.readDirectives()}, in.Appliers...)
+	finder := newProgramFinder(in.source)
+	return finder.risks(&program{directives: finder.reader.readDirectives()}, in.Appliers...)
 }
 
 // risks returns the clauses of raftfsm.Risks, without the methods and fields that directives excuse.
-func (s *source) risks(p *program, machines ...*raftfsm.Machine) []string {
+func (f *programFinder) risks(p *program, machines ...*raftfsm.Machine) []string {
 	var risks raftfsm.Risks
 	for _, machine := range machines {
 		var methods []*types.Func
 		for _, t := range machine.Types() {
-			for _, m := range s.exportedMethods(p, types.NewPointer(t)) {
+			for _, m := range f.exportedMethods(p, types.NewPointer(t)) {
 				if m.kind != property && !slices.Contains(p.localGetters, m.fn.Origin()) {
 					methods = append(methods, m.fn)
 				}
@@ -227,10 +230,10 @@ func (s *source) warnOfLargeFSM(size int) {
 }
 
 // addFSMFiles adds the adapter, and the file of the main package that gives it the log.
-func (s *source) addFSMFiles(files overlay, guestPath string) {
-	files[s.adapterPath()] = s.adapter
-	files[filepath.Join(s.Root.Dir, mainDir, "fsm.go")] = fmt.Appendf(nil, fsmTemplate, LanguageVersion,
-		s.Root.ImportPath, guestPath, s.fsm.Creation(), metadata.FirstIndex, raftfsm.AdapterType)
+func (g *generator) addFSMFiles(guestPath string) {
+	g.files[adapterPath(g.Code)] = g.adapter
+	g.files[filepath.Join(g.Root.Dir, mainDir, "fsm.go")] = fmt.Appendf(nil, fsmTemplate, LanguageVersion,
+		g.Root.ImportPath, guestPath, g.fsm.Creation(), metadata.FirstIndex, raftfsm.AdapterType)
 }
 
 const fsmTemplate = `%spackage main
@@ -281,7 +284,8 @@ func (s *source) describeFSM(p *program) *metadata.FSM {
 		f.Untested = append(f.Untested, "the properties of "+other.stateType().Name()+" were not judged")
 	}
 
-	if failure := recovered(func() { f.Untested = append(f.Untested, s.risks(p, s.fsm)...) }); failure != nil {
+	finder := newProgramFinder(s)
+	if failure := recovered(func() { f.Untested = append(f.Untested, finder.risks(p, s.fsm)...) }); failure != nil {
 		s.warn(s.fsm.Type.Obj().Pos(), "the analysis of the replicated fields has failed (%v)", failure)
 	}
 	return f

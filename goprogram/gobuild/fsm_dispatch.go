@@ -12,29 +12,38 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
+// fsmCoverage relates the code of a raft.FSM to the blocks of line coverage. From the blocks that have run, a search
+// learns which kind of command Apply has taken, and whether Apply has rejected it.
+type fsmCoverage struct {
+	*raftfsm.Source
+	fsm *raftfsm.Machine
+	// files has the instrumented files with their blocks. It is empty for a build without coverage.
+	files []File
+}
+
 // appendDispatch adds metadata.DispatchSection to the module of a raft.FSM, if it has the blocks of line coverage.
-func (s *source) appendDispatch(wasm []byte, covered []File) []byte {
-	if len(covered) == 0 {
+func (c *fsmCoverage) appendDispatch(wasm []byte) []byte {
+	if len(c.files) == 0 {
 		return wasm
 	}
-	code, apply := s.fsmSource(), cmp.Or(s.fsm.ApplyBatch, s.fsm.Apply)
-	branches := code.Branches(apply)
+	apply := cmp.Or(c.fsm.ApplyBatch, c.fsm.Apply)
+	branches := c.Branches(apply)
 
-	d := metadata.Dispatch{Branches: s.branchBlocks(branches, covered)}
-	if widest := s.branchBlocks(code.WidestChoice(apply), covered); !slices.Equal(widest, d.Branches) {
+	d := metadata.Dispatch{Branches: c.branchBlocks(branches)}
+	if widest := c.branchBlocks(c.WidestChoice(apply)); !slices.Equal(widest, d.Branches) {
 		d.Widest = widest
 	}
-	for _, statement := range code.Rejections(apply, branches) {
-		if block, ok := s.blockAt(statement, covered); ok {
+	for _, statement := range c.Rejections(apply, branches) {
+		if block, ok := c.blockAt(statement); ok {
 			d.Rejections = append(d.Rejections, block)
 		}
 	}
 	return appendSection(wasm, metadata.DispatchSection, d.Encode())
 }
 
-func (s *source) branchBlocks(branches []raftfsm.Branch, covered []File) (blocks []metadata.Branch) {
+func (c *fsmCoverage) branchBlocks(branches []raftfsm.Branch) (blocks []metadata.Branch) {
 	for _, b := range branches {
-		if block, ok := s.blockAt(b.Body[0], covered); ok {
+		if block, ok := c.blockAt(b.Body[0]); ok {
 			blocks = append(blocks, metadata.Branch{Name: b.Name, Block: block})
 		}
 	}
@@ -43,15 +52,15 @@ func (s *source) branchBlocks(branches []raftfsm.Branch, covered []File) (blocks
 
 // coverableByFSM returns the part of covered that the constructor and the calls reach. A search cannot run the
 // server around a machine, and does not count the snapshots of twins.
-func (s *source) coverableByFSM(p *program, covered []File) (part []File) {
+func (c *fsmCoverage) coverableByFSM(p *program) (part []File) {
 	called := readers(p.methods)
 	spans := map[string][]Block{}
-	for _, decl := range s.fsmSource().Reach(append(called, s.fsm.Constructor, s.fsm.Apply, s.fsm.ApplyBatch)...) {
-		name, start := s.coveredPlace(decl.Pos())
+	for _, decl := range c.Reach(append(called, c.fsm.Constructor, c.fsm.Apply, c.fsm.ApplyBatch)...) {
+		name, start := c.coveredPlace(decl.Pos())
 		spans[name] = append(spans[name], Block{Start: start, End: start + int(decl.End()-decl.Pos())})
 	}
 
-	for _, f := range covered {
+	for _, f := range c.files {
 		f.Blocks = slices.DeleteFunc(slices.Clone(f.Blocks), func(b Block) bool {
 			holds := func(span Block) bool { return span.Start <= b.Start && b.Start < span.End }
 			return !slices.ContainsFunc(spans[f.Name], holds)
@@ -64,20 +73,20 @@ func (s *source) coverableByFSM(p *program, covered []File) (part []File) {
 }
 
 // coveredPlace returns the File.Name and the offset of a position in the user's source.
-func (s *source) coveredPlace(pos token.Pos) (name string, offset int) {
-	at := s.Fset.PositionFor(pos, false)
-	return path.Join(s.PackageAt(pos).ImportPath, filepath.Base(at.Filename)), at.Offset
+func (c *fsmCoverage) coveredPlace(pos token.Pos) (name string, offset int) {
+	at := c.Fset.PositionFor(pos, false)
+	return path.Join(c.PackageAt(pos).ImportPath, filepath.Base(at.Filename)), at.Offset
 }
 
 // blockAt returns the ID of the block in which a statement begins.
-func (s *source) blockAt(statement ast.Stmt, covered []File) (id int, ok bool) {
+func (c *fsmCoverage) blockAt(statement ast.Stmt) (id int, ok bool) {
 	for block, isBlock := statement.(*ast.BlockStmt); isBlock && len(block.List) > 0; {
 		statement = block.List[0]
 		block, isBlock = statement.(*ast.BlockStmt)
 	}
 
-	name, offset := s.coveredPlace(statement.Pos())
-	for _, f := range covered {
+	name, offset := c.coveredPlace(statement.Pos())
+	for _, f := range c.files {
 		for i := 0; f.Name == name && i < len(f.Blocks); i++ {
 			if b := f.Blocks[i]; b.Start <= offset && offset < b.End {
 				return b.ID, true

@@ -66,7 +66,7 @@ func (s *source) ordinaryProgram() (_ *program, valid bool) {
 	trial.warnings, trial.refusals = nil, nil
 	p := trial.findProgram()
 	if p != nil {
-		trial.describe(p)
+		newDescriber(&trial).describe(p)
 	}
 	return p, len(trial.refusals) == 0
 }
@@ -110,8 +110,8 @@ func (s *source) selectFSM(syntax raftfsm.Syntax) error {
 	m, refusal := s.fsmSource().Find()
 	switch {
 	case refusal != nil:
-		reason := s.add(nil, refusal.Pos, refusal.Reason)[0]
-		return &noModule{reason: reason, text: s.add(nil, refusal.Pos, refusal.String())[0]}
+		reason := withPosition(s.Fset, refusal.Pos, refusal.Reason)
+		return &noModule{reason: reason, text: withPosition(s.Fset, refusal.Pos, refusal.String())}
 	case m != nil:
 		s.fsm = m
 		return s.addAdapter()

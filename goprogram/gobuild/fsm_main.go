@@ -24,22 +24,22 @@ func (s *source) renameMain() {
 }
 
 // withRenamedMain returns an overlay in which all files of a renamed package have its new name.
-func (s *source) withRenamedMain(files overlay) (_ overlay, err error) {
-	if s.fsm == nil || s.Root.Name != renamedMain {
+func (l *linker) withRenamedMain(files overlay) (_ overlay, err error) {
+	if !l.isFSM || l.Root.Name != renamedMain {
 		return files, nil
 	}
 
 	// The go command compares the package clauses of test files too.
 	files = maps.Clone(files)
-	for _, path := range TestFiles(s.Root.Dir) {
+	for _, path := range TestFiles(l.Root.Dir) {
 		files[path] = []byte("package " + renamedMain + "\n")
 	}
 
-	for _, name := range append(slices.Clone(s.Root.GoFiles), filepath.Base(s.adapterPath())) {
-		path := filepath.Join(s.Root.Dir, name)
+	for _, name := range append(slices.Clone(l.Root.GoFiles), filepath.Base(adapterPath(l.Code))) {
+		path := filepath.Join(l.Root.Dir, name)
 		text, replaced := files[path]
 		if !replaced {
-			if text, err = s.settings.readFile(path); err != nil {
+			if text, err = l.settings.readFile(path); err != nil {
 				return nil, err
 			}
 		}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
-	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
 )
 
 // uncompiled is a machine's package with types that come from source alone. It has no patches, so it may have errors.
@@ -38,9 +37,8 @@ func withUncompiled(ctx context.Context, dir string, forHost bool, use func(*unc
 		return
 	}
 
-	u := &uncompiled{source: &source{Code: gosource.NewCode(all), settings: &s}, listed: map[string]*gosource.Listed{},
+	u := &uncompiled{source: newSource(all, &s), listed: map[string]*gosource.Listed{},
 		checked: map[string]*types.Package{"unsafe": types.Unsafe}}
-	u.effects = effects.New(u.Code)
 	u.Importer = u
 	u.OnError = func(err error) { u.errors = append(u.errors, err.(types.Error)) }
 	if u.checkOwn(ctx) && u.Root != nil && u.Root.Listed == all[len(all)-1] {

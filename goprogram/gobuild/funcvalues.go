@@ -23,10 +23,10 @@ func (f funcValue) mayBe(t *types.Signature) bool {
 	return isFunc && gotypes.HaveAlikeParts(own, t)
 }
 
-func (s *source) funcValues() (values []funcValue) {
-	for e := range gosource.Nodes[ast.Expr](s.Decls()...) {
-		values = append(values, s.foreignResults(e)...)
-		switch parent := s.Parent(e).(type) {
+func funcValues(code *gosource.Code) (values []funcValue) {
+	for e := range gosource.Nodes[ast.Expr](code.Decls()...) {
+		values = append(values, foreignResults(code, e)...)
+		switch parent := code.Parent(e).(type) {
 		case *ast.SelectorExpr: // the whole selector is the value
 			continue
 		case *ast.CallExpr:
@@ -35,14 +35,14 @@ func (s *source) funcValues() (values []funcValue) {
 			}
 		}
 
-		value, fn := funcValue{signature: s.Info.TypeOf(e)}, s.FuncOf(e)
+		value, fn := funcValue{signature: code.Info.TypeOf(e)}, code.FuncOf(e)
 		switch literal, isLiteral := e.(*ast.FuncLit); {
 		case isLiteral:
 			value.body = literal.Body
 		case fn == nil || value.signature == nil:
 			continue
-		case s.FuncDecl(fn) != nil:
-			value.body = s.FuncDecl(fn).Body
+		case code.FuncDecl(fn) != nil:
+			value.body = code.FuncDecl(fn).Body
 		default:
 			value.isWait = fn.Name() == "Wait"
 		}
@@ -52,9 +52,9 @@ func (s *source) funcValues() (values []funcValue) {
 }
 
 // foreignResults returns the functions that e gets from code that is not the user's, such as a context.CancelFunc.
-func (s *source) foreignResults(e ast.Expr) (values []funcValue) {
-	fn := s.Callee(e)
-	if fn == nil || s.FuncDecl(fn) != nil {
+func foreignResults(code *gosource.Code, e ast.Expr) (values []funcValue) {
+	fn := code.Callee(e)
+	if fn == nil || code.FuncDecl(fn) != nil {
 		return nil
 	}
 

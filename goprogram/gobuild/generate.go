@@ -11,6 +11,9 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/client"
 	"github.com/lockstep-raft/lockstep/goprogram"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
+	"github.com/lockstep-raft/lockstep/goprogram/internal/upgrade"
 )
 
 const (
@@ -32,67 +35,89 @@ var optionalFiles = map[string]string{"guest/state/regexp.go": "regexp", "guest/
 // overlay maps the absolute paths of files to the contents that the compiler sees in their place.
 type overlay map[string][]byte
 
-// generate returns the main package of a program whose interface is d, and the packages that it imports.
-func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
-	dir, parent := filepath.Join(s.Root.Dir, mainDir), s.Root.ImportPath+"/"+mainDir+"/"
-	files := overlay{filepath.Join(dir, "main.go"): s.mainFile(p, d, parent+"guest")}
-	files[filepath.Join(dir, "burst.go")] = s.burstFile(p, parent+"guest")
+// generator writes the Go files that a build adds to the user's: the main package, which exports the program's methods,
+// a copy of package guest, and files in the user's packages that register their declarations with the main package.
+type generator struct {
+	*gosource.Code
+	settings   *settings
+	classifier *typeClassifier
+	// upgrades is the input of package upgrade, which finds the comparisons of sorted fields.
+	upgrades *upgrade.Source
+	// fsm is the raft.FSM that is the program, or nil.
+	fsm *raftfsm.Machine
+	// adapter is the text of the adapter file of fsm.
+	adapter []byte
+
+	// files has the files that have been generated so far.
+	files overlay
+}
+
+func newGenerator(s *source) *generator {
+	return &generator{Code: s.Code, settings: s.settings, classifier: &s.classifier, upgrades: s.upgradeSource(),
+		fsm: s.fsm, adapter: s.adapter, files: overlay{}}
+}
+
+// generate adds the files that every module of p needs. d is the interface of p.
+func (g *generator) generate(p *program, d *candid.Description) error {
+	dir, parent := filepath.Join(g.Root.Dir, mainDir), g.Root.ImportPath+"/"+mainDir+"/"
+	g.files[filepath.Join(dir, "main.go")] = g.mainFile(p, d, parent+"guest")
+	g.files[filepath.Join(dir, "burst.go")] = burstFile(p, parent+"guest")
 	if p.upgrades.HasInterfaces || len(p.upgrades.Migrations) > 0 {
-		s.addTypeLists(files)
+		g.addTypeLists()
 	}
-	s.addMigrations(files, p.upgrades.Migrations)
-	s.addFunctionLists(files, p.upgrades.NamedFunctions)
-	if s.fsm != nil {
-		s.addFSMFiles(files, parent+"guest")
+	g.addMigrations(p.upgrades.Migrations)
+	g.addFunctionLists(p.upgrades.NamedFunctions)
+	if g.fsm != nil {
+		g.addFSMFiles(parent + "guest")
 	}
-	s.addVariableLists(files, p.upgrades.Variables)
-	s.addSorters(files, p, parent+"guest")
-	s.addSentinels(files, parent+"guest")
+	g.addVariableLists(p.upgrades.Variables)
+	g.addSorters(p, parent+"guest")
+	g.addSentinels(parent + "guest")
 	if len(p.upgrades.Libraries)+len(p.upgrades.Imported) > 0 {
-		files[filepath.Join(dir, "libraries.go")] = s.libraryFile(p, parent+"guest")
+		g.files[filepath.Join(dir, "libraries.go")] = g.libraryFile(p, parent+"guest")
 	}
-	if len(s.oneofs) > 0 {
-		files[filepath.Join(dir, "oneofs.go")] = s.oneofFile(parent + "guest")
+	if len(g.classifier.oneofs) > 0 {
+		g.files[filepath.Join(dir, "oneofs.go")] = oneofFile(g.classifier.oneofs, parent+"guest")
 	}
 
 	if slices.ContainsFunc(p.methods, func(m method) bool { return returnsAny(m.fn) }) {
-		files[filepath.Join(dir, "json.go")] = fmt.Appendf(nil, jsonTemplate, LanguageVersion, parent+"guest")
+		g.files[filepath.Join(dir, "json.go")] = fmt.Appendf(nil, jsonTemplate, LanguageVersion, parent+"guest")
 	}
 
 	// The user's module need not require this one, so it gets a copy of the packages under its own path.
-	if err := s.addCopies(files, client.Source, "exactjson"); err != nil {
-		return nil, err
+	if err := g.addCopies(client.Source, "exactjson"); err != nil {
+		return err
 	}
-	return files, s.addCopies(files, goprogram.Copied, "guest")
+	return g.addCopies(goprogram.Copied, "guest")
 }
 
 // addCopies adds the packages in the folder root of from, below the main package.
-func (s *source) addCopies(files overlay, from fs.FS, root string) error {
-	dir, parent := filepath.Join(s.Root.Dir, mainDir), s.Root.ImportPath+"/"+mainDir+"/"
+func (g *generator) addCopies(from fs.FS, root string) error {
+	dir, parent := filepath.Join(g.Root.Dir, mainDir), g.Root.ImportPath+"/"+mainDir+"/"
 	imports := strings.NewReplacer(`"`+guestParent, `"`+parent, `"`+clientParent, `"`+parent)
 
 	return fs.WalkDir(from, root, func(name string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() || strings.HasSuffix(name, "_test.go") {
 			return err
 		}
-		if path := optionalFiles[name]; path != "" && !s.IsStandard(path) {
+		if path := optionalFiles[name]; path != "" && !g.IsStandard(path) {
 			return nil
 		}
 
-		if slices.Contains(runtimeFiles, name) && !s.settings.isSupported() {
-			files[filepath.Join(dir, "guest/unsupported.go")] = s.settings.unsupportedFile()
+		if slices.Contains(runtimeFiles, name) && !g.settings.isSupported() {
+			g.files[filepath.Join(dir, "guest/unsupported.go")] = g.settings.unsupportedFile()
 			return nil
 		}
 
 		text, err := fs.ReadFile(from, name)
 		text = bytes.TrimPrefix(text, []byte("//go:build wasip1\n\n"))
-		files[filepath.Join(dir, name)] = []byte(LanguageVersion + imports.Replace(string(text)))
+		g.files[filepath.Join(dir, name)] = []byte(LanguageVersion + imports.Replace(string(text)))
 		return err
 	})
 }
 
 // mainFile returns the file with the module's exports. It names none of the user's types, which may be unexported.
-func (s *source) mainFile(p *program, d *candid.Description, guestPath string) []byte {
+func (g *generator) mainFile(p *program, d *candid.Description, guestPath string) []byte {
 	var methods, exports strings.Builder
 	var callers callers
 	for i, m := range p.methods {
@@ -104,21 +129,21 @@ func (s *source) mainFile(p *program, d *candid.Description, guestPath string) [
 		}
 		fmt.Fprintf(&exports, "\n//go:wasmexport %s%s\nfunc method%d() { guest.%s(%[3]d) }\n", export, m.name, i, m.kind)
 	}
-	return fmt.Appendf(nil, mainTemplate, LanguageVersion, s.Root.ImportPath, guestPath, guestPath+"/state",
-		s.guestSettings(p), typedSignature(p), p.constructor.Name(), p.options, methods.String(),
+	return fmt.Appendf(nil, mainTemplate, LanguageVersion, g.Root.ImportPath, guestPath, guestPath+"/state",
+		g.guestSettings(p), typedSignature(p), p.constructor.Name(), p.options, methods.String(),
 		exports.String()+callers.source.String())
 }
 
 // guestSettings returns the statements that describe the program to package guest.
-func (s *source) guestSettings(p *program) string {
+func (g *generator) guestSettings(p *program) string {
 	var b strings.Builder
 	set := func(name string, value any) { b.WriteString(assignment("guest."+name, value)) }
 	config := &p.upgrades.Config
 
-	set("Modules", s.modulePaths())
-	set("PackageName", s.Root.Name)
+	set("Modules", modulePaths(g.Code))
+	set("PackageName", g.Root.Name)
 	set("Hazards", p.upgrades.Hazards)
-	set("StateConfig.Packages", s.ownPaths())
+	set("StateConfig.Packages", ownPaths(g.Code))
 	set("StateConfig.Dropped", config.Dropped)
 	set("StateConfig.DroppedIn", config.DroppedIn)
 	set("StateConfig.Aliases", config.Aliases)
@@ -144,8 +169,8 @@ func (s *source) guestSettings(p *program) string {
 	return splitInit(b.String())
 }
 
-func (s *source) ownPaths() (paths []string) {
-	for _, p := range s.Users {
+func ownPaths(code *gosource.Code) (paths []string) {
+	for _, p := range code.Users {
 		paths = append(paths, p.ImportPath)
 	}
 	return paths
@@ -169,8 +194,8 @@ func typedSignature(p *program) string {
 	return fmt.Sprintf("[%s any](_ func(%s) %s, state any) S", typeParams, strings.Join(params, ", "), results)
 }
 
-func (s *source) modulePaths() (paths []string) {
-	for _, l := range s.All {
+func modulePaths(code *gosource.Code) (paths []string) {
+	for _, l := range code.All {
 		if l.Module != nil && !slices.Contains(paths, l.Module.Path) {
 			paths = append(paths, l.Module.Path)
 		}

@@ -45,21 +45,22 @@ func (s *settings) activeGoMod() string { return cmp.Or(s.goModCopy, s.goMod) }
 
 // unlistedModules returns gosource.Code.Unlisted for the package in dir. From go 1.17 on, a go.mod lists every module
 // that provides a package. In a workspace, the go command lets a package import all modules of the build.
-func (s *source) unlistedModules(ctx context.Context, dir string) (paths []string, err error) {
-	path := s.settings.activeGoMod()
+func (s *settings) unlistedModules(ctx context.Context, dir string,
+	all []*gosource.Listed) (paths []string, err error) {
+	path := s.activeGoMod()
 	listsAll := func(l *gosource.Listed) bool {
 		return l.Module != nil && l.Module.Main && version.Compare("go"+l.Module.GoVersion, "go1.17") >= 0
 	}
-	if path == "" || slices.ContainsFunc(s.All, listsAll) {
+	if path == "" || slices.ContainsFunc(all, listsAll) {
 		return nil, nil
 	}
 
 	type requirement struct{ Path string }
 	var file struct{ Require []requirement }
-	if err := readGoJSON(ctx, dir, &file, "mod", "edit", "-json", cmp.Or(s.settings.replaced[path], path)); err != nil {
+	if err := readGoJSON(ctx, dir, &file, "mod", "edit", "-json", cmp.Or(s.replaced[path], path)); err != nil {
 		return nil, err
 	}
-	for _, l := range s.All {
+	for _, l := range all {
 		if m := l.Module; m != nil && !m.Main && !slices.Contains(file.Require, requirement{m.Path}) {
 			paths = ordered.Add(paths, m.Path)
 		}

@@ -90,7 +90,7 @@ func TestBuildKeepsGoMod(t *testing.T) {
 				t.Fatal(err)
 			}
 			isReached := func(e goclient.Sentinel) bool { return e.Label == "limits.ErrReached" }
-			if got := slices.ContainsFunc(s.sentinels(), isReached); got != c.inModule {
+			if got := slices.ContainsFunc(sentinels(s.Code), isReached); got != c.inModule {
 				t.Errorf("the module names the error: %t", got)
 			}
 

@@ -6,6 +6,7 @@ import (
 	"go/types"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
@@ -19,8 +20,8 @@ import (
 // map never count: a wrong assertion on one of those is a common bug.
 
 // goValueMethods returns the names of the methods that need Go values, unless they are the only updates.
-func (s *source) goValueMethods(p *program) []string {
-	return p.withheld(func(m method) bool { return isHeapPush(m.fn, p.state) || s.needsGoValues(m.fn) })
+func goValueMethods(code *gosource.Code, p *program) []string {
+	return p.withheld(func(m method) bool { return isHeapPush(m.fn, p.state) || needsGoValues(code, m.fn) })
 }
 
 // isHeapPush reports whether fn is the Push of heap.Interface, which only package heap may call.
@@ -34,14 +35,14 @@ func isHeapPush(fn *types.Func, state types.Type) bool {
 }
 
 // needsGoValues reports whether fn asserts a parameter only to types that JSON cannot make, and has no other work.
-func (s *source) needsGoValues(fn *types.Func) bool {
+func needsGoValues(code *gosource.Code, fn *types.Func) bool {
 	params := gotypes.Params(fn)
 	for _, v := range params {
 		if !holdsAny(v.Type(), map[types.Type]bool{}) {
 			continue
 		}
 
-		u := &anyUses{source: s, followed: map[*types.Var]bool{}}
+		u := &anyUses{Code: code, followed: map[*types.Var]bool{}}
 		u.followParam(v.Origin(), fn, false)
 
 		// An empty list is valid, so a list among other parameters may only hold options.
@@ -78,7 +79,7 @@ func holdsAny(t types.Type, seen map[types.Type]bool) bool {
 
 // anyUses describes what the user's code does with the empty interfaces in one parameter.
 type anyUses struct {
-	*source
+	*gosource.Code
 	followed map[*types.Var]bool
 
 	// assertsGo is set by an assertion to a type of the program or a library, and expectsJSON by a sign that the code

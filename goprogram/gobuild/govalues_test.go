@@ -41,7 +41,7 @@ func goValueMethodsOf(t *testing.T, methods string) []string {
 	if len(p.leftOut) > 0 {
 		t.Errorf("the module does not offer %v", p.leftOut)
 	}
-	return s.goValueMethods(p)
+	return goValueMethods(s.Code, p)
 }
 
 func TestMethodsThatNeedGoValues(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 	"github.com/lockstep-raft/lockstep/goprogram/internal/infer"
@@ -21,8 +22,9 @@ const maxHinted = 64
 
 // hinter collects a program's hints. Its paths must match the types that describer writes.
 type hinter struct {
-	*source
-	section hints.Section
+	*gosource.Code
+	classifier *typeClassifier
+	section    hints.Section
 	// compared has the constants with which the code compares each field or parameter.
 	compared map[types.Object]*Constants
 	// conversions has the fields and parameters that become enumerations.
@@ -31,13 +33,13 @@ type hinter struct {
 	seen map[string]bool
 }
 
-// hints returns the contents of the section hints.Metadata.
-func (s *source) hints(p *program) string {
-	h := &hinter{source: s, compared: map[types.Object]*Constants{}, seen: map[string]bool{},
-		conversions: infer.FindConversions(s.Code)}
+// hintsSection returns the contents of the section hints.Metadata.
+func hintsSection(c *typeClassifier, p *program) string {
+	h := &hinter{Code: c.Code, classifier: c, compared: map[types.Object]*Constants{}, seen: map[string]bool{},
+		conversions: infer.FindConversions(c.Code)}
 	h.section.Params = map[string][]string{}
-	h.section.Enums = s.enums()
-	for _, file := range s.Files {
+	h.section.Enums = enums(c.Code)
+	for _, file := range c.Files {
 		ast.Inspect(file, h.inspect)
 	}
 
@@ -178,7 +180,7 @@ func (h *hinter) add(at hints.Place, t types.Type, holder types.Object) {
 	named, isDefined := t.(*types.Named)
 	isBasic := gotypes.Is[*types.Basic](t)
 	isTime := gotypes.IsNamed(t, "time", "Time") || gotypes.IsNamed(t, "time", "Duration")
-	if isTime || h.isJSONValue(t) || isDefined && !isBasic && h.seen[t.String()] {
+	if isTime || h.classifier.isJSONValue(t) || isDefined && !isBasic && h.seen[t.String()] {
 		return
 	}
 	h.seen[t.String()] = true

@@ -43,7 +43,7 @@ func (*T) Put(item *Item, maxCount int) (int, Size, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := hints.Load(func(string) []byte { return []byte(s.hints(p)) }, d)
+	h := hints.Load(func(string) []byte { return []byte(hintsSection(&s.classifier, p)) }, d)
 
 	field := func(t *candid.Type, name string) *candid.Type {
 		for _, f := range t.Resolved().Fields {

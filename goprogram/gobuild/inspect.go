@@ -88,14 +88,14 @@ func Inspect(ctx context.Context, dir string, o InspectOptions) (found *Inspecti
 
 		s, err := load(ctx, dir)
 		if err == nil {
-			found, err = s.inspect(o, newer)
+			found, err = newInspection(s, o, newer)
 		}
 		return err
 	})
 	return found, err
 }
 
-func (s *source) inspect(o InspectOptions, newer *listing) (*Inspection, error) {
+func newInspection(s *source, o InspectOptions, newer *listing) (*Inspection, error) {
 	// An external test package is checked last, after the package that it tests.
 	s.Root = ordered.Find(s.Users, func(p *gosource.Checked) bool { return p.Dir == s.Root.Dir })
 	in := &Inspection{Source: s.fsmSource(), Package: s.Root, source: s,
@@ -119,9 +119,9 @@ func (s *source) inspect(o InspectOptions, newer *listing) (*Inspection, error) 
 		return nil, err
 	}
 
-	p := &program{directives: s.readDirectives()}
+	p := &program{directives: newDirectiveReader(s).readDirectives()}
 	if newer != nil {
-		s.addNewerLocals(&p.directives, newer, in.Package)
+		localMarker{Code: s.Code, directives: &p.directives}.addNewerLocals(newer, in.Package)
 	}
 	in.Ignored = p.ignored
 	in.Accepted = p.accepted
@@ -164,7 +164,7 @@ func (s *source) refusal(lines ...string) error {
 		}
 	}
 	for _, e := range s.typeErrors[:min(shown, len(s.typeErrors))] {
-		causes = s.add(causes, e.Pos, e.Msg)
+		causes = ordered.Add(causes, withPosition(s.Fset, e.Pos, e.Msg))
 	}
 	return errors.New(strings.Join(append(causes[:min(shown, len(causes))], lines...), "\n"))
 }
@@ -200,7 +200,8 @@ func (in *Inspection) checkProperties(p *program) {
 		return
 	}
 	p.state = types.NewPointer(in.Result.Type)
-	in.source.checkStrayProperties(p)
+	finder := newProgramFinder(in.source)
+	finder.checkStrayProperties(p)
 
 	for _, t := range []*types.Named{in.Result.Type, in.Result.Base} {
 		if t == nil {
@@ -209,7 +210,7 @@ func (in *Inspection) checkProperties(p *program) {
 		for selection := range types.NewMethodSet(types.NewPointer(t)).Methods() {
 			fn := selection.Obj().(*types.Func)
 			if metadata.PropertyName(fn.Name()) != "" && in.Source.Owns(fn.Pkg()) && !p.ignored[fn.Origin()] {
-				in.source.checkProperty(fn)
+				finder.checkProperty(fn)
 			}
 		}
 	}
@@ -223,8 +224,8 @@ func (in *Inspection) findCommands() {
 			panic(err)
 		}
 	}
-	p := s.newFSMProgram(in.Function)
-	s.findCommands(p)
+	p := newProgramFinder(s).newFSMProgram(in.Function)
+	newCommandFinder(s).findCommands(p)
 	in.Commands = p.commands[metadata.ApplyExport]
 }
 
@@ -274,12 +275,12 @@ func (in *Inspection) Warn(pos token.Pos, format string, args ...any) {
 func (in *Inspection) Warnings() []string { return slices.Clone(in.source.warnings) }
 
 // Position returns the place of pos in a file of the user's. It follows the line directives of cgo's translation only.
-func (in *Inspection) Position(pos token.Pos) token.Position { return in.source.position(pos) }
+func (in *Inspection) Position(pos token.Pos) token.Position { return position(in.source.Code, pos) }
 
-func (s *source) position(pos token.Pos) token.Position {
-	at := s.Fset.PositionFor(pos, false)
-	if filepath.Dir(at.Filename) != s.PackageAt(pos).Dir {
-		return s.Fset.Position(pos)
+func position(code *gosource.Code, pos token.Pos) token.Position {
+	at := code.Fset.PositionFor(pos, false)
+	if filepath.Dir(at.Filename) != code.PackageAt(pos).Dir {
+		return code.Fset.Position(pos)
 	}
 	return at
 }

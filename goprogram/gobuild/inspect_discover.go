@@ -31,7 +31,7 @@ func (in *Inspection) discoverMachine(InspectOptions) error {
 	m, refusal := in.findAsModule()
 	switch {
 	case refusal != nil:
-		return in.askForTestFunction(s.add(nil, refusal.Pos, refusal.Reason)[0])
+		return in.askForTestFunction(withPosition(s.Fset, refusal.Pos, refusal.Reason))
 	case m == nil:
 		return in.askForTestFunction("it has no type with the methods of a raft.FSM")
 	}

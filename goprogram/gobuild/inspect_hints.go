@@ -11,8 +11,8 @@ import (
 // Hints returns the source's constants, patterns and samples. The hints for the fields of a command are in its form.
 func (in *Inspection) Hints() *hints.Hints {
 	sections := map[string]string{
-		hints.Metadata:    in.source.hints(&program{}),
-		constantsMetadata: in.source.constantsSection(),
+		hints.Metadata:    hintsSection(&in.source.classifier, &program{}),
+		constantsMetadata: constantsSection(in.source.Code),
 	}
 	h := hints.Load(func(name string) []byte { return []byte(sections[name]) }, new(candid.Description))
 

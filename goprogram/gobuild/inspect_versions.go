@@ -86,13 +86,13 @@ func (l *listing) olderPath(importPath string, older *gosource.Listed) string {
 
 // addNewerLocals marks what the newer version's directives leave out of comparisons, as far as it exists. tested is the
 // counterpart of its package.
-func (s *source) addNewerLocals(d *directives, newer *listing, tested *gosource.Checked) {
+func (m localMarker) addNewerLocals(newer *listing, tested *gosource.Checked) {
 	for _, l := range newer.all {
 		if !l.IsUsers() {
 			continue
 		}
 		olderPath := newer.olderPath(l.ImportPath, tested.Listed)
-		own := ordered.Find(s.Users, func(p *gosource.Checked) bool { return p.ImportPath == olderPath })
+		own := ordered.Find(m.Users, func(p *gosource.Checked) bool { return p.ImportPath == olderPath })
 		if l.Dir == newer.root.Dir {
 			own = cmp.Or(own, tested)
 		}
@@ -108,10 +108,10 @@ func (s *source) addNewerLocals(d *directives, newer *listing, tested *gosource.
 			}
 			file, _ := parser.ParseFile(token.NewFileSet(), name, text, parser.ParseComments|parser.SkipObjectResolution)
 
-			for _, name := range readLocals(d, own.ImportPath, file) {
-				found := s.markLocalName(d, own, name)
+			for _, name := range readLocals(m.directives, own.ImportPath, file) {
+				found := m.markLocalName(own, name)
 				if rest, isQualified := strings.CutPrefix(name, newer.root.Name+"."); !found && isQualified {
-					s.markLocal(d, tested.Types, rest) // the package may have had another name
+					m.markLocal(tested.Types, rest) // the package may have had another name
 				}
 			}
 		}

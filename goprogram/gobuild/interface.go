@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
@@ -19,32 +20,45 @@ import (
 
 // describer writes the Candid interface of a program. Its types must match those of package codec.
 type describer struct {
-	*source
-	named         []types.Type
-	names         []string // of named
-	definitions   []string
-	unmarshalers  []string // the names of the compound types with a JSON of their own
-	goNames       metadata.Names
-	shapes        *derive.Deriver
-	hasJSONValues bool
+	*gosource.Code
+	*diagnostics
+	classifier *typeClassifier
+	// isFSM is set if the program is a raft.FSM.
+	isFSM bool
+
+	// leftOutWarnings has the warnings about the methods that no message can call.
+	leftOutWarnings []string
+	named           []types.Type
+	names           []string // of named
+	definitions     []string
+	unmarshalers    []string // the names of the compound types with a JSON of their own
+	goNames         metadata.Names
+	shapes          *derive.Deriver
+	hasJSONValues   bool
+}
+
+// newDescriber returns a describer for one call of describe.
+func newDescriber(s *source) *describer {
+	return &describer{Code: s.Code, diagnostics: &s.diagnostics, classifier: &s.classifier, isFSM: s.fsm != nil,
+		shapes: newDeriver(s.Code)}
 }
 
 // describe returns the program's Candid interface. It removes the methods that no message can call from the program.
-func (s *source) describe(p *program) string {
+func (d *describer) describe(p *program) string {
 	p.names = metadata.Names{Methods: map[string]string{}, Fields: map[string]string{}}
-	d := &describer{source: s, goNames: p.names, shapes: s.newDeriver()}
+	d.goNames = p.names
 	service := "service : " + d.constructor(p) + " -> {\n"
 
 	var offered, leftOut []method
 	for _, m := range p.methods {
-		obstacle := s.obstacleOf(m)
+		obstacle := d.classifier.obstacleOf(m)
 		if obstacle != "" && m.isGuessed {
-			s.leaveOutGetter(m, obstacle)
+			d.leaveOutGetter(m, obstacle)
 			continue
 		}
 		if obstacle != "" {
 			leftOut = append(leftOut, m)
-			s.leaveOut(m, obstacle)
+			d.leaveOut(m, obstacle)
 			continue
 		}
 		offered = append(offered, m)
@@ -58,14 +72,15 @@ func (s *source) describe(p *program) string {
 		p.leftOut = append(p.leftOut, m.fn.Name())
 	}
 	if len(leftOut) > 0 && !slices.ContainsFunc(offered, func(m method) bool { return m.kind == update }) {
-		s.refusals = append(s.refusals, s.leftOut...)
-		s.refuse(p.constructor.Pos(), "%s has no update left, so clients could change nothing", s.TypeName(p.state))
+		d.refusals = append(d.refusals, d.leftOutWarnings...)
+		d.refuse(p.constructor.Pos(), "%s has no update left, so clients could change nothing", d.TypeName(p.state))
 	}
 	if len(d.unmarshalers) > 0 {
 		d.definitions = append(d.definitions, candid.GoUnmarshalersComment+strings.Join(d.unmarshalers, " ")+"\n")
 	}
 	header := metadata.InterfaceHeader + metadata.JSONLine
-	if s.newNeedsJSON(p) {
+	// The constructor of a raft.FSM takes only constants, which the build reads too.
+	if !d.isFSM && newNeedsJSON(d.Code, p) {
 		header += metadata.NewJSONLine
 	}
 	return header + strings.Join(d.definitions, "") + service + "}\n" + p.names.Comment()
@@ -80,50 +95,51 @@ func appliesLog(fn *types.Func) bool {
 }
 
 // leaveOut reports a method that no message can call.
-func (s *source) leaveOut(m method, obstacle string) {
+func (d *describer) leaveOut(m method, obstacle string) {
 	if appliesLog(m.fn) {
-		s.refuse(m.fn.Pos(), "Apply makes this package a raft.FSM, which also needs Snapshot() (raft.FSMSnapshot, error) "+
+		d.refuse(m.fn.Pos(), "Apply makes this package a raft.FSM, which also needs Snapshot() (raft.FSMSnapshot, error) "+
 			"and Restore(io.ReadCloser) error")
 		return
 	}
 
 	format := "%s is left out, and nothing will call it: %s. If that is intended, write //lockstep:ignore above it"
-	if !s.IsEditable(m.fn) {
+	if !d.IsEditable(m.fn) {
 		format = "%s is left out, and nothing will call it: %s"
 	}
-	s.warn(m.fn.Pos(), format, m.fn.Name(), obstacle)
-	s.leftOut = append(s.leftOut, s.warnings[len(s.warnings)-1])
+	d.warn(m.fn.Pos(), format, m.fn.Name(), obstacle)
+	d.leftOutWarnings = append(d.leftOutWarnings, d.warnings[len(d.warnings)-1])
 }
 
 // leaveOutGetter warns of a getter that is no query because of its types. The verdict does not name it, as it does the
 // methods of leaveOut: the user has not asked for it, and the fields that it reads are compared anyway.
-func (s *source) leaveOutGetter(m method, obstacle string) {
+func (d *describer) leaveOutGetter(m method, obstacle string) {
 	asked := m
 	asked.isGuessed = false
 
 	var advice string
-	if remaining := s.obstacleOf(asked); remaining != "" {
+	if remaining := d.classifier.obstacleOf(asked); remaining != "" {
 		obstacle = remaining
 		advice = ". If that is intended, write //lockstep:ignore above it"
 	} else {
 		obstacle += ", except as JSON"
 		advice = ". Write //lockstep:query above it to allow that, or else //lockstep:ignore"
 	}
-	if !s.IsEditable(m.fn) {
+	if !d.IsEditable(m.fn) {
 		advice = ""
 	}
-	s.warn(m.fn.Pos(), "the getter %s is not a query: %s%s", m.fn.Name(), obstacle, advice)
+	d.warn(m.fn.Pos(), "the getter %s is not a query: %s%s", m.fn.Name(), obstacle, advice)
 }
 
 // constructor returns the parameters of New, without its options.
 func (d *describer) constructor(p *program) string {
 	params := gotypes.Params(p.constructor)
-	if last := len(params) - 1; p.constructor.Signature().Variadic() && d.obstacle(params[last].Type(), inCandid) != "" {
+	last := len(params) - 1
+	if p.constructor.Signature().Variadic() && d.classifier.obstacle(params[last].Type(), inCandid) != "" {
 		p.options = true
 	}
 	params = p.constructorParams()
 
-	if obstacle := d.paramsObstacle(params, asArgument); obstacle != "" {
+	if obstacle := d.classifier.paramsObstacle(params, asArgument); obstacle != "" {
 		d.refuse(p.constructor.Pos(), "New: %s. Its parameters are the install argument, so let New create such a "+
 			"value itself, or take it as an option: New is called without its final ...Option", obstacle)
 		return "()"
@@ -205,7 +221,7 @@ func (d *describer) typ(t types.Type) string {
 		return basicTypes[basic.Kind()]
 	case gotypes.IsText(t) && !gotypes.EmbedsText(t):
 		return d.define(t, d.text)
-	case d.isJSONValue(t):
+	case d.classifier.isJSONValue(t):
 		return d.jsonValue(t)
 	case isDefined || tagsComment(t) != "":
 		name := d.define(t, func(t types.Type) string { return d.compound(t) + ";" + tagsComment(t) })
@@ -239,7 +255,7 @@ func (d *describer) define(t types.Type, body func(types.Type) string) string {
 
 // text returns the definition of a type with UnmarshalText, in the form that candid.Type.GoExamples reads.
 func (d *describer) text(t types.Type) string {
-	examples, _ := json.Marshal(d.parserExamples(gotypes.Method(t, "UnmarshalText"))) // strings always marshal
+	examples, _ := json.Marshal(parserExamples(d.Code, gotypes.Method(t, "UnmarshalText"))) // strings always marshal
 	return "text; //lockstep:examples " + string(examples)
 }
 
@@ -256,7 +272,7 @@ func (d *describer) compound(t types.Type) string {
 	case *types.Struct:
 		return d.record(u)
 	}
-	return d.oneof(d.oneofCases(t))
+	return d.oneof(d.classifier.oneofCases(t))
 }
 
 func (d *describer) oneof(cases []*types.Named) string {

@@ -18,24 +18,24 @@ import (
 )
 
 // addJSON adds the files that let the module take calls in JSON.
-func (s *source) addJSON(files overlay, p *program) {
-	guest := s.Root.ImportPath + "/" + mainDir + "/guest"
-	dir := filepath.Join(s.Root.Dir, mainDir)
-	used := s.jsonTypesOf(p)
-	files[filepath.Join(dir, "jsoncalls.go")] = fmt.Appendf(nil, jsonCallsTemplate, LanguageVersion, guest,
+func (g *generator) addJSON(p *program) {
+	guest := g.Root.ImportPath + "/" + mainDir + "/guest"
+	dir := filepath.Join(g.Root.Dir, mainDir)
+	used := jsonTypesOf(g.Code, p)
+	g.files[filepath.Join(dir, "jsoncalls.go")] = fmt.Appendf(nil, jsonCallsTemplate, LanguageVersion, guest,
 		guest+"/jsoncall", guest+"/storedarg", used.texts, metadata.ExamplesExport, metadata.InspectExport)
 	if p.hasJSONValues {
-		files[filepath.Join(dir, "jsonvalues.go")] = fmt.Appendf(nil, jsonValuesTemplate, LanguageVersion,
+		g.files[filepath.Join(dir, "jsonvalues.go")] = fmt.Appendf(nil, jsonValuesTemplate, LanguageVersion,
 			guest+"/jsoncall")
 	}
 
 	switch {
 	case !used.hasMessages:
-	case s.hasProtojson():
-		files[filepath.Join(dir, "protocalls.go")] = fmt.Appendf(nil, protoCallsTemplate, LanguageVersion,
+	case hasProtojson(g.Code):
+		g.files[filepath.Join(dir, "protocalls.go")] = fmt.Appendf(nil, protoCallsTemplate, LanguageVersion,
 			guest+"/protocall")
 	default:
-		files[filepath.Join(dir, "protocalls.go")] = fmt.Appendf(nil, noProtojsonTemplate, LanguageVersion,
+		g.files[filepath.Join(dir, "protocalls.go")] = fmt.Appendf(nil, noProtojsonTemplate, LanguageVersion,
 			guest+"/jsoncall")
 	}
 }
@@ -43,8 +43,8 @@ func (s *source) addJSON(files overlay, p *program) {
 // addJSONDraws gives a module without JSON the random numbers and map orders of the replicas' module, whose failures
 // it replays. Package encoding/json calls time.ParseDuration. The linker then keeps that function's map of
 // units, and making a map draws a random number.
-func (s *source) addJSONDraws(files overlay) {
-	files[filepath.Join(s.Root.Dir, mainDir, "jsondraws.go")] = []byte(LanguageVersion + jsonDrawsFile)
+func (g *generator) addJSONDraws() {
+	g.files[filepath.Join(g.Root.Dir, mainDir, "jsondraws.go")] = []byte(LanguageVersion + jsonDrawsFile)
 }
 
 const jsonDrawsFile = `package main
@@ -98,27 +98,27 @@ func init() { jsonCodec.Messages = jsoncall.NoProtojson{} }
 `
 
 // hasProtojson reports whether the build can import protojson. A vendor directory has it only if the user's code does.
-func (s *source) hasProtojson() bool {
-	i := slices.IndexFunc(s.All, func(l *gosource.Listed) bool {
+func hasProtojson(code *gosource.Code) bool {
+	i := slices.IndexFunc(code.All, func(l *gosource.Listed) bool {
 		return l.ImportPath == "google.golang.org/protobuf/proto"
 	})
-	if i < 0 || !s.CanImport(s.All[i].ImportPath) {
+	if i < 0 || !code.CanImport(code.All[i].ImportPath) {
 		return false
 	}
-	_, err := os.Stat(filepath.Join(s.All[i].Dir, "../encoding/protojson"))
+	_, err := os.Stat(filepath.Join(code.All[i].Dir, "../encoding/protojson"))
 	return err == nil
 }
 
 // jsonTypes describes the types in the signatures of a program's New and methods.
 type jsonTypes struct {
-	*source
+	*gosource.Code
 	seen        map[*types.Named]bool
 	hasMessages bool
 	texts       []string // that their unmarshalers are likely to accept
 }
 
-func (s *source) jsonTypesOf(p *program) *jsonTypes {
-	j := &jsonTypes{source: s, seen: map[*types.Named]bool{}}
+func jsonTypesOf(code *gosource.Code, p *program) *jsonTypes {
+	j := &jsonTypes{Code: code, seen: map[*types.Named]bool{}}
 	for _, v := range p.constructorParams() {
 		j.visit(v.Type())
 	}
@@ -132,7 +132,7 @@ func (s *source) jsonTypesOf(p *program) *jsonTypes {
 		}
 
 		// An interface may hold any message.
-		if returnsAny(m.fn) && s.hasProtojson() {
+		if returnsAny(m.fn) && hasProtojson(code) {
 			j.hasMessages = true
 		}
 	}
@@ -153,7 +153,7 @@ func (j *jsonTypes) visit(t types.Type) {
 		j.seen[named] = true
 		for _, name := range []string{"UnmarshalJSON", "UnmarshalText"} {
 			if method := gotypes.Method(t, name); method != nil {
-				j.texts = ordered.Add(j.texts, j.parserExamples(method)...)
+				j.texts = ordered.Add(j.texts, parserExamples(j.Code, method)...)
 			}
 		}
 	}

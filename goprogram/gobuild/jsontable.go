@@ -4,24 +4,22 @@ import (
 	"go/types"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/goprogram/internal/derive"
 	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
 	"github.com/lockstep-raft/lockstep/goprogram/module/contract"
 )
 
-func (s *source) newDeriver() *derive.Deriver {
-	return &derive.Deriver{Code: s.Code, Texts: s.parserTexts}
+func newDeriver(code *gosource.Code) *derive.Deriver {
+	texts := func(parser types.Object) (suggested, guesses []string) { return parserTexts(code, parser) }
+	return &derive.Deriver{Code: code, Texts: texts}
 }
 
 // jsonTable describes the methods for which a call in JSON can differ from one in Candid. It returns nil if there are
-// none, and for a raft.FSM, whose clients are those of its own Raft.
-func (s *source) jsonTable(p *program) *clientjson.Table {
-	if s.fsm != nil {
-		return nil
-	}
-
-	d := s.newDeriver()
+// none.
+func jsonTable(code *gosource.Code, p *program) *clientjson.Table {
+	d := newDeriver(code)
 	d.Table.Methods = map[string]*clientjson.Method{}
 	for _, m := range p.methods {
 		params := gotypes.Params(m.fn)
@@ -52,11 +50,10 @@ func (s *source) jsonTable(p *program) *clientjson.Table {
 	return &d.Table
 }
 
-// newNeedsJSON reports whether a parameter of New is other than a bool, integer or string without an unmarshaler. The
-// constructor of a raft.FSM takes only constants, which the build reads too.
-func (s *source) newNeedsJSON(p *program) bool {
-	d := s.newDeriver()
-	return s.fsm == nil && slices.ContainsFunc(p.constructorParams(), func(v *types.Var) bool {
+// newNeedsJSON reports whether a parameter of New is other than a bool, integer or string without an unmarshaler.
+func newNeedsJSON(code *gosource.Code, p *program) bool {
+	d := newDeriver(code)
+	return slices.ContainsFunc(p.constructorParams(), func(v *types.Var) bool {
 		if gotypes.HoldsMessage(v.Type()) {
 			return true
 		}
@@ -67,8 +64,8 @@ func (s *source) newNeedsJSON(p *program) bool {
 }
 
 // contractSection returns the contents of contract.Section.
-func (s *source) contractSection(p *program) string {
-	sent, received := s.newDeriver(), s.newDeriver()
+func contractSection(code *gosource.Code, p *program) string {
+	sent, received := newDeriver(code), newDeriver(code)
 	received.Writes = true
 	sent.Table.Methods = map[string]*clientjson.Method{}
 	received.Table.Methods = map[string]*clientjson.Method{}
@@ -86,17 +83,17 @@ func (s *source) contractSection(p *program) string {
 		received.Table.Methods[m.name] = describeValues(received, results)
 	}
 
-	errorTypes := s.newDeriver()
-	errorTypes.Writes = true
-	errorTypes.Table.Methods = map[string]*clientjson.Method{}
-	for _, e := range s.errorTypes() {
+	errorShapes := newDeriver(code)
+	errorShapes.Writes = true
+	errorShapes.Table.Methods = map[string]*clientjson.Method{}
+	for _, e := range errorTypes(code) {
 		if e.obstacle == "" {
-			errorTypes.Table.Methods[e.key()] = describeValues(errorTypes, []types.Type{e.Type()})
+			errorShapes.Table.Methods[e.key()] = describeValues(errorShapes, []types.Type{e.Type()})
 		}
 	}
 
-	tables := contract.Tables{Sent: &sent.Table, Received: &received.Table, ErrorTypes: &errorTypes.Table}
-	for _, e := range s.sentinels() {
+	tables := contract.Tables{Sent: &sent.Table, Received: &received.Table, ErrorTypes: &errorShapes.Table}
+	for _, e := range sentinels(code) {
 		tables.Sentinels = append(tables.Sentinels, e.Label)
 	}
 	return tables.Encode()

@@ -7,12 +7,20 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 )
 
 // A type that Candid lacks and encoding/json serves is a JSON value in the interface (see codec.JSONField). Only the
 // smallest such part of a signature becomes one, so the rest keeps its structure for generators and its JSON for commands.
+
+// typeClassifier decides how a message carries a Go type: as a Candid value, as a JSON value, or not at all.
+type typeClassifier struct {
+	*gosource.Code
+	// oneofs has the cases of all protobuf oneofs that oneofCases has found in the state and in messages.
+	oneofs []*types.Named
+}
 
 // carrier says which types a message can carry.
 type carrier uint8
@@ -24,7 +32,7 @@ const (
 )
 
 // obstacleOf returns why no message can call m, or "".
-func (s *source) obstacleOf(m method) string {
+func (c *typeClassifier) obstacleOf(m method) string {
 	if m.fn.Signature().TypeParams() != nil {
 		return "it has type parameters"
 	}
@@ -35,17 +43,17 @@ func (s *source) obstacleOf(m method) string {
 	if m.isGuessed || appliesLog(m.fn) {
 		in, out = inCandid, inCandid
 	}
-	if why := s.paramsObstacle(gotypes.Params(m.fn), in); why != "" || returnsAny(m.fn) && !appliesLog(m.fn) {
+	if why := c.paramsObstacle(gotypes.Params(m.fn), in); why != "" || returnsAny(m.fn) && !appliesLog(m.fn) {
 		return why
 	}
 
 	results, _ := gotypes.Results(m.fn)
 	for _, t := range results {
 		how := out
-		if s.isHandle(t) {
+		if c.isHandle(t) {
 			how = inCandid
 		}
-		if why := s.obstacle(t, how); why != "" {
+		if why := c.obstacle(t, how); why != "" {
 			return why
 		}
 	}
@@ -53,25 +61,25 @@ func (s *source) obstacleOf(m method) string {
 }
 
 // isHandle reports whether a result is there for its methods, as a transaction or an io.Reader is. JSON would drop it.
-func (s *source) isHandle(t types.Type) bool {
+func (c *typeClassifier) isHandle(t types.Type) bool {
 	t = gotypes.WithoutPointer(t)
 	if named, ok := t.(*types.Named); ok && types.IsInterface(t) {
 		i := t.Underlying().(*types.Interface)
-		return i.NumMethods() > 0 && (!s.Owns(named.Obj().Pkg()) || s.holdsOnlyHandles(i))
+		return i.NumMethods() > 0 && (!c.Owns(named.Obj().Pkg()) || c.holdsOnlyHandles(i))
 	}
 	return isOpaque(t) && !gotypes.HasMarshaler(t) && gotypes.Unmarshaler(t) == nil
 }
 
 // holdsOnlyHandles reports whether some of the user's types implement i, and JSON has the data of none of them.
-func (s *source) holdsOnlyHandles(i *types.Interface) bool {
-	implementers := s.Implementers(i)
-	hasData := func(n *types.TypeName) bool { return !s.isHandle(n.Type()) && s.obstacle(n.Type(), asResult) == "" }
+func (c *typeClassifier) holdsOnlyHandles(i *types.Interface) bool {
+	implementers := c.Implementers(i)
+	hasData := func(n *types.TypeName) bool { return !c.isHandle(n.Type()) && c.obstacle(n.Type(), asResult) == "" }
 	return len(implementers) > 0 && !slices.ContainsFunc(implementers, hasData)
 }
 
-func (s *source) paramsObstacle(params []*types.Var, how carrier) string {
+func (c *typeClassifier) paramsObstacle(params []*types.Var, how carrier) string {
 	for _, v := range params {
-		if why := s.obstacle(v.Type(), how); why != "" {
+		if why := c.obstacle(v.Type(), how); why != "" {
 			return why
 		}
 	}
@@ -79,14 +87,15 @@ func (s *source) paramsObstacle(params []*types.Var, how carrier) string {
 }
 
 // obstacle returns why a message cannot carry t, or "".
-func (s *source) obstacle(t types.Type, how carrier) string {
-	return (&obstacleFinder{source: s, how: how}).find(t)
+func (c *typeClassifier) obstacle(t types.Type, how carrier) string {
+	return (&obstacleFinder{Code: c.Code, classifier: c, how: how}).find(t)
 }
 
 type obstacleFinder struct {
-	*source
-	how  carrier
-	seen []types.Type
+	*gosource.Code
+	classifier *typeClassifier
+	how        carrier
+	seen       []types.Type
 }
 
 func (o *obstacleFinder) find(t types.Type) string {
@@ -101,7 +110,7 @@ func (o *obstacleFinder) find(t types.Type) string {
 	case *types.Chan:
 	case *types.Map:
 		isTextKey := gotypes.Hook(u.Key(), "UnmarshalText") != nil || gotypes.Hook(u.Key(), "MarshalText") != nil
-		if o.how != inCandid && !isTextKey && o.obstacle(u.Key(), inCandid) != "" {
+		if o.how != inCandid && !isTextKey && o.classifier.obstacle(u.Key(), inCandid) != "" {
 			return o.cannotCarry(t, "")
 		}
 		return o.first(u.Key(), u.Elem())
@@ -110,7 +119,7 @@ func (o *obstacleFinder) find(t types.Type) string {
 	case *types.Struct:
 		return o.inStruct(t, u)
 	case *types.Interface:
-		if cases := o.oneofCases(t); cases != nil {
+		if cases := o.classifier.oneofCases(t); cases != nil {
 			var wrappers []types.Type
 			for _, wrapper := range cases {
 				wrappers = append(wrappers, wrapper)
@@ -196,15 +205,15 @@ func clashingFields(s *types.Struct) string {
 
 // isJSONValue reports whether t is a JSON value in the interface. That depends only on t, since the module has one
 // codec for a type.
-func (s *source) isJSONValue(t types.Type) bool {
+func (c *typeClassifier) isJSONValue(t types.Type) bool {
 	// Only encoding/json knows whether null leaves a pointer nil.
 	if pointer, ok := types.Unalias(t).(*types.Pointer); ok {
-		return s.isJSONValue(pointer.Elem())
+		return c.isJSONValue(pointer.Elem())
 	}
 
 	fields, isStruct := t.Underlying().(*types.Struct)
 	switch {
-	case s.obstacle(t, inCandid) == "":
+	case c.obstacle(t, inCandid) == "":
 		return false
 	case types.IsInterface(t), isStruct && clashingFields(fields) != "":
 		return true

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
 )
 
@@ -34,19 +35,32 @@ var unavailable = []struct {
 		"a replica does not wait, but sets the program's clock ahead: store a deadline, and compare it with time.Now"},
 }
 
-// lint warns of code that behaves differently in a replica.
-func (s *source) lint(p *program) {
-	for _, code := range s.lintedCode(p) {
-		if s.IsGenerated(code.Pos()) {
+// linter warns of code that behaves differently in a replica than in `go test`.
+type linter struct {
+	*gosource.Code
+	*diagnostics
+	effects *effects.Program
+	// isFSM is set if the program is a raft.FSM.
+	isFSM bool
+}
+
+func newLinter(s *source) *linter {
+	return &linter{Code: s.Code, diagnostics: &s.diagnostics, effects: s.effects, isFSM: s.fsm != nil}
+}
+
+// lint checks the given files or declarations of p, except generated code, which the user cannot correct.
+func (l *linter) lint(p *program, nodes []ast.Node) {
+	for _, code := range nodes {
+		if l.IsGenerated(code.Pos()) {
 			continue
 		}
 		for n := range ast.Preorder(code) {
 			switch n := n.(type) {
 			case *ast.Ident:
-				s.lintUse(p, n)
+				l.lintUse(p, n)
 			case *ast.FuncDecl:
-				if fn := s.Info.Defs[n.Name]; p.discards(fn) && n.Body != nil {
-					s.lintQuery(n, fn.(*types.Func))
+				if fn := l.Info.Defs[n.Name]; p.discards(fn) && n.Body != nil {
+					l.lintQuery(n, fn.(*types.Func))
 				}
 			}
 		}
@@ -74,24 +88,24 @@ func isUnavailable(fn *types.Func) bool {
 	return false
 }
 
-func (s *source) lintUse(p *program, id *ast.Ident) {
-	fn := s.FuncOf(id)
-	if fn == nil || s.Owns(fn.Pkg()) {
+func (l *linter) lintUse(p *program, id *ast.Ident) {
+	fn := l.FuncOf(id)
+	if fn == nil || l.Owns(fn.Pkg()) {
 		return
 	}
 	name := fn.FullName()
 	for _, u := range unavailable {
 		switch cause, _, _ := strings.Cut(u.why, ":"); {
 		case !u.pattern.MatchString(name):
-		case slices.Contains(timerStarters, name) && p.accepts(s.timerFinding(id)):
-		case s.fsm == nil:
-			s.warn(id.Pos(), "%s: %s", name, u.why)
+		case slices.Contains(timerStarters, name) && p.accepts(timerFinding(l.Code, id)):
+		case !l.isFSM:
+			l.warn(id.Pos(), "%s: %s", name, u.why)
 		case fn.Pkg().Path() != "time": // twins judge timers. The remedies would make replicas behind Raft diverge
-			s.warn(id.Pos(), "%s: in a test, %s", name, cause)
+			l.warn(id.Pos(), "%s: in a test, %s", name, cause)
 		}
 	}
-	if name == "time.LoadLocation" && !s.IsStandard("time/tzdata") {
-		s.warn(id.Pos(), `%s: a replica has no time zones: import _ "time/tzdata"`, name)
+	if name == "time.LoadLocation" && !l.IsStandard("time/tzdata") {
+		l.warn(id.Pos(), `%s: a replica has no time zones: import _ "time/tzdata"`, name)
 	}
 }
 
@@ -102,10 +116,10 @@ func (p *program) discards(fn types.Object) bool {
 
 // lintQuery warns where a query itself writes data of its receiver. It errs towards silence: a helper that a query calls
 // usually fills a cache, whose loss is harmless.
-func (s *source) lintQuery(decl *ast.FuncDecl, fn *types.Func) {
-	for _, site := range s.effects.Whole().Sites(effects.Changes, decl) {
+func (l *linter) lintQuery(decl *ast.FuncDecl, fn *types.Func) {
+	for _, site := range l.effects.Whole().Sites(effects.Changes, decl) {
 		if site.Answer == effects.Yes && site.IsThroughReceiver() && !site.InCall {
-			s.warn(site.Pos, "%s changes the state, but a replica discards the changes of queries and properties", fn.Name())
+			l.warn(site.Pos, "%s changes the state, but a replica discards the changes of queries and properties", fn.Name())
 		}
 	}
 }

@@ -20,8 +20,6 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/goprogram/gosource"
-	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
-	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 	"github.com/lockstep-raft/lockstep/goprogram/module/goversion"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
@@ -30,25 +28,6 @@ import (
 // listFlags make go list compile packages, and describe each as a gosource.Listed.
 var listFlags = []string{"-export", "-json=ImportPath,Name,Dir,Export,BuildID,GoFiles,CgoFiles,SFiles," +
 	"EmbedFiles,Imports,Standard,Module,Error"}
-
-// source is the package to build, with its dependencies.
-type source struct {
-	*gosource.Code
-	effects *effects.Program
-
-	// fsm is the machine that is the program, or nil. The root then has one more file, whose text is adapter.
-	fsm     *raftfsm.Machine
-	adapter []byte
-
-	oneofs []*types.Named // the cases of the protobuf oneofs in the state and in messages
-
-	// typeErrors has the errors in the source for the host, which is read before it is compiled.
-	typeErrors []types.Error
-
-	settings           *settings
-	refusals, warnings []string
-	leftOut            []string // the warnings about methods that no message can call
-}
 
 // isDiskStore reports whether a package that does not compile for the target belongs to a database. It only selects
 // advice, so an unknown database gets the compiler's errors alone. Badger fails in its cache, ristretto or a fork of
@@ -135,12 +114,11 @@ func load(ctx context.Context, dir string) (*source, error) {
 		return nil, err
 	}
 
-	s := &source{Code: gosource.NewCode(all), settings: settingsOf(ctx)}
+	s := newSource(all, settingsOf(ctx))
 	s.ForHost = s.settings.forHost
 	if s.ForHost {
 		s.OnError = s.noteTypeError
 	}
-	s.effects = effects.New(s.Code)
 	s.warnings = slices.Concat(s.settings.warnings, s.settings.patches.warnings)
 	s.warnOfToolchain()
 	if len(s.All) == 0 || !s.All[len(s.All)-1].IsUsers() {
@@ -149,7 +127,7 @@ func load(ctx context.Context, dir string) (*source, error) {
 	if len(s.All[len(s.All)-1].GoFiles) == 0 && !s.ForHost {
 		return nil, errors.New("it has only test files: want the directory of the package with New")
 	}
-	if s.Unlisted, err = s.unlistedModules(ctx, dir); err != nil {
+	if s.Unlisted, err = s.settings.unlistedModules(ctx, dir, s.All); err != nil {
 		return nil, err
 	}
 	return s, s.check()

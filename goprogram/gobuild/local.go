@@ -54,63 +54,69 @@ func fieldNames(f *ast.Field) (names []string) {
 }
 
 // readLocalNames reads a //lockstep:local that names what it marks, and so leaves other files unchanged.
-func (s *source) readLocalNames(d *directives, pos token.Pos, names []string) {
+func (r *directiveReader) readLocalNames(d *directives, pos token.Pos, names []string) {
 	if len(names) == 0 {
-		s.refuse(pos, "//lockstep:local must stand directly above or behind a field of a struct, or name it as TYPE.FIELD")
+		r.refuse(pos, "//lockstep:local must stand directly above or behind a field of a struct, or name it as TYPE.FIELD")
 	}
 
 	for _, name := range names {
 		name = strings.TrimSuffix(name, ",")
-		found := s.markLocalName(d, s.PackageAt(pos), name)
+		found := localMarker{Code: r.Code, directives: d}.markLocalName(r.PackageAt(pos), name)
 		if !found {
-			s.refuse(pos, "//lockstep:local: there is no %s: want TYPE.FIELD, where the struct TYPE declares FIELD, "+
+			r.refuse(pos, "//lockstep:local: there is no %s: want TYPE.FIELD, where the struct TYPE declares FIELD, "+
 				"the struct TYPE, TYPE.METHOD or VARIABLE. For another package, begin with its name", name)
 		}
 	}
 }
 
+// localMarker resolves the names in a //lockstep:local, such as "Store.cache", and records them in directives.
+type localMarker struct {
+	*gosource.Code
+	directives *directives
+}
+
 // markLocalName marks what a name in a directive of the package own stands for, and reports whether that exists.
-func (s *source) markLocalName(d *directives, own *gosource.Checked, name string) bool {
-	found := s.markLocal(d, own.Types, name)
+func (m localMarker) markLocalName(own *gosource.Checked, name string) bool {
+	found := m.markLocal(own.Types, name)
 
 	// An external test need not name the package that it tests.
-	if tested := s.testedBy(own); !found && tested != nil {
-		found = s.markLocal(d, tested.Types, name)
+	if tested := testedBy(m.Code, own); !found && tested != nil {
+		found = m.markLocal(tested.Types, name)
 	}
 	if qualifier, rest, _ := strings.Cut(name, "."); !found {
-		for _, pkg := range s.packagesNamed(qualifier) {
-			found = s.markLocal(d, pkg, rest) || found
+		for _, pkg := range packagesNamed(m.Code, qualifier) {
+			found = m.markLocal(pkg, rest) || found
 		}
 	}
 	return found
 }
 
 // testedBy returns the package of which p is the external test, or nil.
-func (s *source) testedBy(p *gosource.Checked) *gosource.Checked {
-	return ordered.Find(s.Users, func(other *gosource.Checked) bool {
+func testedBy(code *gosource.Code, p *gosource.Checked) *gosource.Checked {
+	return ordered.Find(code.Users, func(other *gosource.Checked) bool {
 		return other.Dir == p.Dir && other.ImportPath+"_test" == p.ImportPath
 	})
 }
 
 // markLocal marks a type, a field, a method or a variable of pkg, and reports whether it exists.
-func (s *source) markLocal(d *directives, pkg *types.Package, name string) bool {
+func (m localMarker) markLocal(pkg *types.Package, name string) bool {
 	name, member, hasMember := strings.Cut(name, ".")
 	switch o := pkg.Scope().Lookup(name).(type) {
 	case *types.Var:
 		if member == "" {
-			d.ignored[o] = true
+			m.directives.ignored[o] = true
 			return true
 		}
 	case *types.TypeName:
 		if !hasMember {
-			return s.markLocalType(d, o.Type())
+			return m.markLocalType(o.Type())
 		}
 		if method, _, _ := types.LookupFieldOrMethod(o.Type(), true, pkg, member); isMethod(method) {
-			d.localGetters = append(d.localGetters, method.(*types.Func).Origin())
+			m.directives.localGetters = append(m.directives.localGetters, method.(*types.Func).Origin())
 			return true
 		}
 		fields := fieldNamed(o.Type(), member)
-		d.local = append(d.local, fields...)
+		m.directives.local = append(m.directives.local, fields...)
 		return fields != nil
 	}
 	return false
@@ -118,29 +124,29 @@ func (s *source) markLocal(d *directives, pkg *types.Package, name string) bool 
 
 // markLocalType marks all values of a defined type, and reports whether it can. A module excuses only fields, so there
 // it marks those of a struct.
-func (s *source) markLocalType(d *directives, t types.Type) bool {
+func (m localMarker) markLocalType(t types.Type) bool {
 	named, isDefined := types.Unalias(t).(*types.Named)
 	switch {
 	case !isDefined || named.Obj().Pkg() == nil:
 		return false
-	case s.ForHost:
-		d.localTypes = append(d.localTypes, named.Obj())
+	case m.ForHost:
+		m.directives.localTypes = append(m.directives.localTypes, named.Obj())
 		return true
 	}
 
 	for _, f := range gotypes.Fields(t) {
-		d.local = append(d.local, fieldNamed(t, f.Name())...)
+		m.directives.local = append(m.directives.local, fieldNamed(t, f.Name())...)
 	}
 	return gotypes.IsStruct(t)
 }
 
 // packagesNamed returns the packages of the build that have a name.
-func (s *source) packagesNamed(name string) (packages []*types.Package) {
-	for _, l := range s.All {
+func packagesNamed(code *gosource.Code, name string) (packages []*types.Package) {
+	for _, l := range code.All {
 		if l.Name != name {
 			continue
 		}
-		if pkg, err := s.Importer.Import(l.ImportPath); err == nil {
+		if pkg, err := code.Importer.Import(l.ImportPath); err == nil {
 			packages = append(packages, pkg)
 		}
 	}

@@ -6,12 +6,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
 // libraryFile returns the file of the main package that lists the watched variables of libraries.
-func (s *source) libraryFile(p *program, guestPath string) []byte {
-	m := &mirrors{source: s}
+func (g *generator) libraryFile(p *program, guestPath string) []byte {
+	m := &mirrors{Code: g.Code}
 	guest := m.imports.of(guestPath)
 	variable := m.imports.of(guestPath+"/state") + ".Variable"
 
@@ -33,7 +34,7 @@ func (s *source) libraryFile(p *program, guestPath string) []byte {
 
 // mirrors declares types with the layouts of libraries' types, which the main package cannot name.
 type mirrors struct {
-	*source
+	*gosource.Code
 	imports      imports
 	named        []types.Type
 	declarations strings.Builder

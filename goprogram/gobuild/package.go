@@ -67,21 +67,22 @@ func Open(ctx context.Context, dir string, flags Flags, use func(context.Context
 			var did string
 			p := s.findProgram()
 			if p != nil {
-				did = s.describe(p) // it also finds the options of New, and the cases of oneofs
+				did = newDescriber(s).describe(p) // it also finds the options of New, and the cases of oneofs
 			}
 			if len(s.refusals) > 0 {
 				return errors.New("the package has changed: " + s.refusals[0])
 			}
-			return use(ctx, s.exported(p, did))
+			return use(ctx, newPackage(s, p, did))
 		})
 	})
 	return err
 }
 
-func (s *source) exported(p *program, did string) *Package {
+func newPackage(s *source, p *program, did string) *Package {
 	pkg := &Package{Fset: s.Fset, Info: s.Info, ModulePath: s.Root.Module.Path, ModuleDir: s.Root.Module.Dir,
-		New: p.constructor, State: p.state, Options: p.options, Methods: map[string]*types.Func{}, Oneofs: s.oneofs,
-		Candid: did, Snapshot: p.pair.snapshot, Restore: p.pair.restore, Local: p.local, FSM: s.fsm, source: s}
+		New: p.constructor, State: p.state, Options: p.options, Methods: map[string]*types.Func{},
+		Oneofs: s.classifier.oneofs, Candid: did, Snapshot: p.pair.snapshot, Restore: p.pair.restore, Local: p.local,
+		FSM: s.fsm, source: s}
 	for _, m := range p.methods {
 		pkg.Methods[m.name] = m.fn
 	}
@@ -104,7 +105,7 @@ func (p *Package) CanImport(path string) bool { return p.source.CanImport(path) 
 
 // OneofCases returns the structs for the cases of the protobuf oneof t. It returns nil for any other type, and if Root
 // cannot name them.
-func (p *Package) OneofCases(t types.Type) []*types.Named { return p.source.oneofCases(t) }
+func (p *Package) OneofCases(t types.Type) []*types.Named { return p.source.classifier.oneofCases(t) }
 
 // HasLibraries reports whether the build has a package that is neither the user's nor in the standard library.
 func (p *Package) HasLibraries() bool {

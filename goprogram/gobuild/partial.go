@@ -15,10 +15,10 @@ import (
 // them, so twins compare those results in memory.
 
 // partialMethods returns the names of the methods whose replies may omit a part of their results.
-func (s *source) partialMethods(p *program) (names []string) {
+func (c *typeClassifier) partialMethods(p *program) (names []string) {
 	for _, m := range p.methods {
 		results, _ := gotypes.Results(m.fn)
-		if slices.ContainsFunc(results, func(t types.Type) bool { return s.isPartial(t, map[types.Type]bool{}) }) {
+		if slices.ContainsFunc(results, func(t types.Type) bool { return c.isPartial(t, map[types.Type]bool{}) }) {
 			names = append(names, m.name)
 		}
 	}
@@ -26,7 +26,7 @@ func (s *source) partialMethods(p *program) (names []string) {
 }
 
 // isPartial reports whether two different values of t may be sent alike.
-func (s *source) isPartial(t types.Type, seen map[types.Type]bool) bool {
+func (c *typeClassifier) isPartial(t types.Type, seen map[types.Type]bool) bool {
 	if seen[t] || gotypes.IsMessage(t) {
 		return false
 	}
@@ -34,10 +34,10 @@ func (s *source) isPartial(t types.Type, seen map[types.Type]bool) bool {
 
 	// The text of a library's type, such as a time, is its value. The user's own may mask a part.
 	if n, ok := types.Unalias(t).(*types.Named); ok && gotypes.IsText(t) {
-		return slices.Contains(s.ownPaths(), n.Obj().Pkg().Path())
+		return slices.Contains(ownPaths(c.Code), n.Obj().Pkg().Path())
 	}
 
-	if s.isJSONValue(t) {
+	if c.isJSONValue(t) {
 		return true
 	}
 
@@ -45,12 +45,12 @@ func (s *source) isPartial(t types.Type, seen map[types.Type]bool) bool {
 	case *types.Interface:
 		return true
 	case *types.Map:
-		return s.isPartial(u.Key(), seen) || s.isPartial(u.Elem(), seen)
+		return c.isPartial(u.Key(), seen) || c.isPartial(u.Elem(), seen)
 	case interface{ Elem() types.Type }:
-		return s.isPartial(u.Elem(), seen)
+		return c.isPartial(u.Elem(), seen)
 	case *types.Struct:
 		for i := range u.NumFields() {
-			if f := u.Field(i); !codec.Sent(f.Exported(), reflect.StructTag(u.Tag(i))) || s.isPartial(f.Type(), seen) {
+			if f := u.Field(i); !codec.Sent(f.Exported(), reflect.StructTag(u.Tag(i))) || c.isPartial(f.Type(), seen) {
 				return true
 			}
 		}
@@ -59,8 +59,8 @@ func (s *source) isPartial(t types.Type, seen map[types.Type]bool) bool {
 }
 
 // appendKeepReply appends the declarations by which a module for twins keeps the results of its partial methods.
-func (s *source) appendKeepReply(file []byte, p *program) []byte {
-	partial := s.partialMethods(p)
+func (g *generator) appendKeepReply(file []byte, p *program) []byte {
+	partial := g.classifier.partialMethods(p)
 	if len(partial) == 0 {
 		return file
 	}

@@ -19,40 +19,40 @@ type everyDirective struct {
 }
 
 // readEvery reads the words after a //lockstep:every, which documents the given objects.
-func (s *source) readEvery(d *directives, pos token.Pos, objects []types.Object, words []string) {
+func (r *directiveReader) readEvery(d *directives, pos token.Pos, objects []types.Object, words []string) {
 	period, err := time.ParseDuration(strings.Join(words, " "))
 	switch {
 	case len(objects) != 1 || !isMethod(objects[0]):
-		s.refuse(pos, "//lockstep:every must stand directly above a method")
+		r.refuse(pos, "//lockstep:every must stand directly above a method")
 	case err != nil || period < metadata.MinPeriod:
-		s.refuse(pos, "want //lockstep:every PERIOD, with a duration of at least %v, such as 10s or 1h30m",
+		r.refuse(pos, "want //lockstep:every PERIOD, with a duration of at least %v, such as 10s or 1h30m",
 			metadata.MinPeriod)
 	case slices.ContainsFunc(d.every, func(e everyDirective) bool { return e.fn == objects[0] }):
-		s.refuse(pos, "%s has a second //lockstep:every", objects[0].Name())
-	case s.fsm != nil || s.ForHost:
-		s.refuse(pos, "//lockstep:every does not work with a raft.FSM, which gets all its entries from your server")
+		r.refuse(pos, "%s has a second //lockstep:every", objects[0].Name())
+	case r.isFSM || r.ForHost:
+		r.refuse(pos, "//lockstep:every does not work with a raft.FSM, which gets all its entries from your server")
 	default:
 		d.every = append(d.every, everyDirective{pos: pos, fn: objects[0], period: period})
 	}
 }
 
 // findPeriods sets p.periods. p.methods must have only the methods that a message can call.
-func (s *source) findPeriods(p *program) {
+func (f *programFinder) findPeriods(p *program) {
 	p.periods = metadata.Periods{}
 	for _, e := range p.every {
 		name := e.fn.Name()
 		i := slices.IndexFunc(p.methods, func(m method) bool { return m.fn.Origin() == e.fn })
 		switch {
-		case i < 0 && e.fn.Pkg() != s.Root.Types: // that package may be a program of its own
-			s.warn(e.pos, "//lockstep:every has no effect here: %s is no update of %s", name, s.TypeName(p.state))
+		case i < 0 && e.fn.Pkg() != f.Root.Types: // that package may be a program of its own
+			f.warn(e.pos, "//lockstep:every has no effect here: %s is no update of %s", name, f.TypeName(p.state))
 		case i < 0:
-			s.refuse(e.pos, "//lockstep:every needs an exported method of %s that is not ignored or left out, "+
-				"unlike %s", s.TypeName(p.state), name)
+			f.refuse(e.pos, "//lockstep:every needs an exported method of %s that is not ignored or left out, "+
+				"unlike %s", f.TypeName(p.state), name)
 		case p.methods[i].kind != update:
-			s.refuse(e.pos, "//lockstep:every needs an update, and %s is a %s", name,
+			f.refuse(e.pos, "//lockstep:every needs an update, and %s is a %s", name,
 				strings.ToLower(string(p.methods[i].kind)))
 		case len(gotypes.Params(p.methods[i].fn)) > 0:
-			s.refuse(e.pos, "//lockstep:every passes no arguments, so %s may take only a context.Context", name)
+			f.refuse(e.pos, "//lockstep:every passes no arguments, so %s may take only a context.Context", name)
 		default:
 			p.periods[p.methods[i].name] = e.period
 		}

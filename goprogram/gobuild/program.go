@@ -6,7 +6,9 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 	"github.com/lockstep-raft/lockstep/goprogram/internal/upgrade"
 	"github.com/lockstep-raft/lockstep/goprogram/module/command"
@@ -53,39 +55,61 @@ const (
 
 // findProgram returns the package's program, or nil after a refusal that makes further checks pointless.
 func (s *source) findProgram() *program {
-	if s.fsm != nil {
-		return s.findFSMProgram()
+	finder := newProgramFinder(s)
+	if s.fsm == nil {
+		return finder.findOrdinaryProgram()
 	}
 
-	clause := s.Root.Files[0].Name.Pos()
-	if s.Root.Name == "main" {
-		s.refuse(clause, "package main cannot be imported: put the state and its methods in a package with another "+
+	p := finder.findFSMProgram()
+	s.omitUnreachedPatches(p)
+	finder.reader.warnOfAcceptsInTests()
+	return p
+}
+
+// programFinder finds the constructor, updates, queries and properties of a program, and refuses malformed ones.
+type programFinder struct {
+	*gosource.Code
+	*diagnostics
+	reader *directiveReader
+	// fsm is the raft.FSM that is the program, or nil.
+	fsm *raftfsm.Machine
+}
+
+func newProgramFinder(s *source) *programFinder {
+	return &programFinder{Code: s.Code, diagnostics: &s.diagnostics, reader: newDirectiveReader(s), fsm: s.fsm}
+}
+
+// findOrdinaryProgram is findProgram for a package whose state is the result of its New.
+func (f *programFinder) findOrdinaryProgram() *program {
+	clause := f.Root.Files[0].Name.Pos()
+	if f.Root.Name == "main" {
+		f.refuse(clause, "package main cannot be imported: put the state and its methods in a package with another "+
 			"name. If it is a module that imports ic0 itself, build it and pass the .wasm file")
 		return nil
 	}
-	p := &program{directives: s.readDirectives()}
-	if p.constructor, _ = s.Root.Types.Scope().Lookup("New").(*types.Func); p.constructor == nil {
-		s.refuse(clause, "package %s needs func New() *T, which returns the state; T's exported methods are the calls. "+
-			"Or give the directory of a package with a raft.FSM", s.Root.Name)
+	p := &program{directives: f.reader.readDirectives()}
+	if p.constructor, _ = f.Root.Types.Scope().Lookup("New").(*types.Func); p.constructor == nil {
+		f.refuse(clause, "package %s needs func New() *T, which returns the state; T's exported methods are the calls. "+
+			"Or give the directory of a package with a raft.FSM", f.Root.Name)
 		return nil
 	}
 	results, _ := gotypes.Results(p.constructor)
 	if len(results) != 1 || !gotypes.IsPointerToNamed(results[0]) || p.constructor.Signature().TypeParams() != nil {
-		s.refuse(p.constructor.Pos(), "New must return *T or (*T, error), where T is the type of the state, and have "+
+		f.refuse(p.constructor.Pos(), "New must return *T or (*T, error), where T is the type of the state, and have "+
 			"no type parameters")
 		return nil
 	}
 	p.state = results[0]
 	p.pair = findPair(p.state)
-	s.findMethods(p)
-	s.finishProgram(p)
+	f.findMethods(p)
+	f.finishProgram(p)
 	return p
 }
 
 // finishProgram completes a program that has its methods.
-func (s *source) finishProgram(p *program) {
+func (f *programFinder) finishProgram(p *program) {
 	slices.SortFunc(p.methods, func(a, b method) int { return cmp.Compare(a.name, b.name) })
-	s.checkStrayProperties(p)
+	f.checkStrayProperties(p)
 	p.forUpgrades.Resolve(p.state)
 }
 
@@ -115,28 +139,28 @@ func (p *program) withheld(isUnfit func(method) bool) (names []string) {
 // name alone, so such a method is left out even if the user has meant it for clients.
 var marshaler = regexp.MustCompile(`^((Marshal|Unmarshal)(Binary|Text|JSON)|Append(Binary|Text)|Gob(En|De)code)$`)
 
-func (s *source) findMethods(p *program) {
-	for _, m := range s.exportedMethods(p, p.state) {
-		s.addMethod(p, m)
+func (f *programFinder) findMethods(p *program) {
+	for _, m := range f.exportedMethods(p, p.state) {
+		f.addMethod(p, m)
 	}
 	if len(p.methods) == 0 {
-		s.refuse(p.constructor.Pos(), "%s has no exported method, so clients could call nothing", s.TypeName(p.state))
+		f.refuse(p.constructor.Pos(), "%s has no exported method, so clients could call nothing", f.TypeName(p.state))
 	}
 }
 
 // exportedMethods returns those of t. It omits those that are promoted from a library's type: an embedded sync.Mutex
 // must not offer Lock to clients.
-func (s *source) exportedMethods(p *program, t types.Type) (methods []method) {
+func (f *programFinder) exportedMethods(p *program, t types.Type) (methods []method) {
 	for selection := range types.NewMethodSet(t).Methods() {
 		fn := selection.Obj().(*types.Func)
 		receiver := gotypes.WithoutPointer(fn.Signature().Recv().Type())
-		fromLibrary := len(selection.Index()) > 1 && (!s.Owns(fn.Pkg()) || gotypes.IsMessage(receiver))
+		fromLibrary := len(selection.Index()) > 1 && (!f.Owns(fn.Pkg()) || gotypes.IsMessage(receiver))
 		if fromLibrary || p.ignored[fn.Origin()] || marshaler.MatchString(fn.Name()) || p.pair.streams(fn) {
 			continue
 		}
 		if !fn.Exported() {
 			if p.queries[fn.Origin()] {
-				s.refuse(fn.Pos(), "the query %s must be exported", fn.Name())
+				f.refuse(fn.Pos(), "the query %s must be exported", fn.Name())
 			}
 			continue
 		}
@@ -144,7 +168,7 @@ func (s *source) exportedMethods(p *program, t types.Type) (methods []method) {
 		m := method{fn: fn, name: codec.SnakeCase(fn.Name()), kind: update}
 		if name := metadata.PropertyName(fn.Name()); name != "" {
 			m.name, m.kind = name, property
-			s.checkProperty(fn)
+			f.checkProperty(fn)
 		} else if p.queries[fn.Origin()] {
 			m.kind = query
 		}
@@ -154,28 +178,28 @@ func (s *source) exportedMethods(p *program, t types.Type) (methods []method) {
 }
 
 // addMethod adds m to the program, unless its name is taken.
-func (s *source) addMethod(p *program, m method) {
+func (f *programFinder) addMethod(p *program, m method) {
 	switch i := slices.IndexFunc(p.methods, func(other method) bool { return other.name == m.name }); {
 	case i < 0:
 		p.methods = append(p.methods, m)
 	case !m.isGuessed && p.methods[i].fn != m.fn:
-		s.refuse(m.fn.Pos(), "%s and %s would both be called %s: rename one", p.methods[i].fn.Name(), m.fn.Name(), m.name)
+		f.refuse(m.fn.Pos(), "%s and %s would both be called %s: rename one", p.methods[i].fn.Name(), m.fn.Name(), m.name)
 	}
 }
 
-func (s *source) checkProperty(fn *types.Func) {
+func (f *programFinder) checkProperty(fn *types.Func) {
 	results, fails := gotypes.Results(fn)
 	isBool := !fails && len(results) == 1 && types.Identical(results[0], types.Typ[types.Bool])
 	if len(gotypes.Params(fn)) > 0 || !isBool && (!fails || len(results) > 0) {
-		s.refuse(fn.Pos(), "the property %s must take no arguments, and return an error or a bool", fn.Name())
+		f.refuse(fn.Pos(), "the property %s must take no arguments, and return an error or a bool", fn.Name())
 	}
 }
 
 // checkStrayProperties warns of exported functions that are named like properties, but would never be checked.
-func (s *source) checkStrayProperties(p *program) {
-	for _, fn := range gotypes.Objects[*types.Func](s.Root.Types) {
+func (f *programFinder) checkStrayProperties(p *program) {
+	for _, fn := range gotypes.Objects[*types.Func](f.Root.Types) {
 		if metadata.PropertyName(fn.Name()) != "" {
-			s.warn(fn.Pos(), "%s is not checked: a property is a method of %s", fn.Name(), s.TypeName(p.state))
+			f.warn(fn.Pos(), "%s is not checked: a property is a method of %s", fn.Name(), f.TypeName(p.state))
 		}
 	}
 }

@@ -23,7 +23,7 @@ func hasOpaqueFields(s *types.Struct) bool {
 
 // oneofCases returns the structs that stand for the cases of a protobuf oneof, and makes them known to the module. It
 // returns nil if t is not the interface of a oneof, or if the main package cannot name its cases.
-func (s *source) oneofCases(t types.Type) (cases []*types.Named) {
+func (c *typeClassifier) oneofCases(t types.Type) (cases []*types.Named) {
 	// The generator names the interface isMessage_Field, and gives it a method of the same name.
 	named, isNamed := types.Unalias(t).(*types.Named)
 	oneof, isInterface := t.Underlying().(*types.Interface)
@@ -37,8 +37,8 @@ func (s *source) oneofCases(t types.Type) (cases []*types.Named) {
 	}
 
 	// A package that is imported only indirectly is incomplete until then.
-	pkg, err := s.Importer.Import(named.Obj().Pkg().Path())
-	if err != nil || !s.CanImport(pkg.Path()) {
+	pkg, err := c.Importer.Import(named.Obj().Pkg().Path())
+	if err != nil || !c.CanImport(pkg.Path()) {
 		return nil
 	}
 	for _, name := range pkg.Scope().Names() {
@@ -54,15 +54,15 @@ func (s *source) oneofCases(t types.Type) (cases []*types.Named) {
 		cases = append(cases, wrapper)
 	}
 
-	s.oneofs = ordered.Add(s.oneofs, cases...)
+	c.oneofs = ordered.Add(c.oneofs, cases...)
 	return cases
 }
 
-// oneofFile returns the file of the main package that lists s.oneofs.
-func (s *source) oneofFile(guestPath string) []byte {
+// oneofFile returns the file of the main package that lists the cases of oneofs.
+func oneofFile(oneofs []*types.Named, guestPath string) []byte {
 	var names imports
 	var list strings.Builder
-	for _, c := range s.oneofs {
+	for _, c := range oneofs {
 		fmt.Fprintf(&list, "(*%s.%s)(nil), ", names.of(c.Obj().Pkg().Path()), c.Obj().Name())
 	}
 	guest := names.of(guestPath)

@@ -45,6 +45,6 @@ func (in *Inspection) ConcurrentGetters() []raftfsm.Getter {
 	if in.Result == nil {
 		return nil
 	}
-	p := &program{directives: in.source.readDirectives()}
+	p := &program{directives: newDirectiveReader(in.source).readDirectives()}
 	return in.Result.ConcurrentGetters(p.isLocal, p.ignored, func(fn *types.Func) bool { return p.queries[fn] })
 }

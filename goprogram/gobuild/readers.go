@@ -53,7 +53,7 @@ func findReaders(ctx context.Context, dir string, fields []string,
 	find := func(ctx context.Context) error {
 		s, err := open(ctx)
 		if err == nil {
-			found = s.readersOf(fields)
+			found = readerLister{Code: s.Code, settings: s.settings}.readersOf(fields)
 		}
 		return err
 	}
@@ -63,10 +63,16 @@ func findReaders(ctx context.Context, dir string, fields []string,
 	return found, err
 }
 
-func (s *source) readersOf(fields []string) Readers {
+// readerLister turns the reads that package reads finds into lines of text for the user.
+type readerLister struct {
+	*gosource.Code
+	settings *settings
+}
+
+func (l readerLister) readersOf(fields []string) Readers {
 	// The last package may be an external test.
-	s.Root = ordered.Find(s.Users, func(p *gosource.Checked) bool { return p.Dir == s.Root.Dir })
-	finder := reads.NewFinder(s.Code)
+	l.Root = ordered.Find(l.Users, func(p *gosource.Checked) bool { return p.Dir == l.Root.Dir })
+	finder := reads.NewFinder(l.Code)
 
 	found := Readers{}
 	for _, name := range fields {
@@ -76,25 +82,25 @@ func (s *source) readersOf(fields []string) Readers {
 		}
 		for _, e := range selectors {
 			if len(found[name]) < maxReaders {
-				found[name] = ordered.Add(found[name], s.readerAt(e.Sel))
+				found[name] = ordered.Add(found[name], l.readerAt(e.Sel))
 			}
 		}
 	}
 	return found
 }
 
-func (s *source) readerAt(id *ast.Ident) Reader {
-	at := s.position(id.Pos())
+func (l readerLister) readerAt(id *ast.Ident) Reader {
+	at := position(l.Code, id.Pos())
 	file := filepath.Base(at.Filename)
-	if p := s.PackageAt(id.Pos()); p != s.Root {
+	if p := l.PackageAt(id.Pos()); p != l.Root {
 		file = strings.TrimPrefix(p.ImportPath+"/", p.Module.Path+"/") + file
 	}
 	r := Reader{Place: display.OneLine(fmt.Sprintf("%s:%d", file, at.Line))}
-	if fn := gosource.Around[*ast.FuncDecl](s.Code, id); fn != nil {
+	if fn := gosource.Around[*ast.FuncDecl](l.Code, id); fn != nil {
 		r.Function = fn.Name.Name
 	}
 
-	text, _ := s.settings.readFile(at.Filename) // the place is useful without it
+	text, _ := l.settings.readFile(at.Filename) // the place is useful without it
 	if lines := strings.Split(string(text), "\n"); at.Line <= len(lines) {
 		r.Text = display.OneLine(display.Shortened(strings.Join(strings.Fields(lines[at.Line-1]), " ")))
 	}

@@ -7,22 +7,18 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/goprogram/internal/goclient"
 )
 
 var errorInterface = types.Universe.Lookup("error").Type().Underlying().(*types.Interface)
 
-// sentinels returns the user's exported errors that the main package can name. A raft.FSM has none: its clients are
-// those of its own Raft.
-func (s *source) sentinels() (all []goclient.Sentinel) {
-	if s.fsm != nil {
-		return nil
-	}
-
+// sentinels returns the user's exported errors that the main package can name.
+func sentinels(code *gosource.Code) (all []goclient.Sentinel) {
 	uses := map[string]int{}
-	for _, p := range slices.Backward(s.Users) { // the root is the last
-		if !s.CanImport(p.ImportPath) {
+	for _, p := range slices.Backward(code.Users) { // the root is the last
+		if !code.CanImport(p.ImportPath) {
 			continue
 		}
 		for _, o := range gotypes.Objects[types.Object](p.Types) {
@@ -60,9 +56,9 @@ type errorType struct {
 }
 
 // errorTypes returns the user's exported error types that the main package can name.
-func (s *source) errorTypes() (all []errorType) {
-	for _, p := range s.Users {
-		if s.fsm != nil || !s.CanImport(p.ImportPath) {
+func errorTypes(code *gosource.Code) (all []errorType) {
+	for _, p := range code.Users {
+		if !code.CanImport(p.ImportPath) {
 			continue
 		}
 		for _, name := range gotypes.Objects[*types.TypeName](p.Types) {
@@ -90,17 +86,21 @@ func (e errorType) key() string {
 }
 
 // warnOfErrorTypes names the error types that a client's errors.As does not find.
-func (s *source) warnOfErrorTypes() {
-	for _, e := range s.errorTypes() {
+func warnOfErrorTypes(code *gosource.Code, d *diagnostics) {
+	for _, e := range errorTypes(code) {
 		if e.obstacle != "" && e.star != "" {
-			s.warn(e.Pos(), `errors.As does not find %s behind the client: %s. Tag such a field json:"-"`, e.Name(), e.obstacle)
+			d.warn(e.Pos(), `errors.As does not find %s behind the client: %s. Tag such a field json:"-"`, e.Name(), e.obstacle)
 		}
 	}
 }
 
 // addSentinels adds the file that lists the sentinels and the error types. A module without calls in JSON gets it too:
 // the references make the linker keep code whose maps draw random numbers, and both modules must draw the same ones.
-func (s *source) addSentinels(files overlay, guestPath string) {
+func (g *generator) addSentinels(guestPath string) {
+	if g.fsm != nil { // its clients call its own server, and never the module
+		return
+	}
+
 	var paths []string
 	var imports, calls strings.Builder
 	qualified := func(o types.Object) string {
@@ -112,11 +112,11 @@ func (s *source) addSentinels(files overlay, guestPath string) {
 		return fmt.Sprintf("p%d.%s", slices.Index(paths, path), o.Name())
 	}
 
-	for _, e := range s.sentinels() {
+	for _, e := range sentinels(g.Code) {
 		fmt.Fprintf(&calls, "\tguest.AddSentinel(%s, %q, %#v...)\n", qualified(e), e.Label, e.ExactNames)
 	}
 	var keys []string
-	for _, e := range s.errorTypes() {
+	for _, e := range errorTypes(g.Code) {
 		if e.obstacle == "" && !slices.Contains(keys, e.key()) {
 			keys = append(keys, e.key())
 			fmt.Fprintf(&calls, "\tguest.AddErrorType[%s%s](%q)\n", e.star, qualified(e), e.key())
@@ -124,7 +124,7 @@ func (s *source) addSentinels(files overlay, guestPath string) {
 	}
 
 	if len(paths) > 0 {
-		files[filepath.Join(s.Root.Dir, mainDir, "sentinels.go")] = fmt.Appendf(nil, sentinelsTemplate, LanguageVersion,
+		g.files[filepath.Join(g.Root.Dir, mainDir, "sentinels.go")] = fmt.Appendf(nil, sentinelsTemplate, LanguageVersion,
 			guestPath, &imports, splitInit(calls.String()))
 	}
 }

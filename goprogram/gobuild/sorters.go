@@ -8,8 +8,8 @@ import (
 
 // addSorters adds a file for each comparison by which the program orders a field, so that an upgrade can call it. The
 // file lies in the comparison's package, and has its imports and its version of Go.
-func (s *source) addSorters(files overlay, p *program, guestPath string) {
-	sorters := s.upgradeSource().Sorters(p.state)
+func (g *generator) addSorters(p *program, guestPath string) {
+	sorters := g.upgrades.Sorters(p.state)
 	for i, sorter := range sorters {
 		var header, imports strings.Builder
 		if sorter.File.GoVersion != "" {
@@ -19,15 +19,15 @@ func (s *source) addSorters(files overlay, p *program, guestPath string) {
 			fmt.Fprintf(&imports, "import %s %q\n", imported.Name(), imported.Imported().Path())
 		}
 
-		pkg := s.PackageAt(sorter.File.Package)
+		pkg := g.PackageAt(sorter.File.Package)
 		name := filepath.Join(pkg.Dir, fmt.Sprintf("%s_sorter%d.go", mainDir, i))
-		files[name] = fmt.Appendf(nil, sorterTemplate, &header, pkg.Name, &imports, i, sorter.Package, sorter.Owner,
+		g.files[name] = fmt.Appendf(nil, sorterTemplate, &header, pkg.Name, &imports, i, sorter.Package, sorter.Owner,
 			sorter.Field, sorter.Hash, sorter.Heap, sorter.Items, sorter.Less)
 	}
 
 	if len(sorters) > 0 {
-		name := filepath.Join(s.Root.Dir, mainDir, "sorters.go")
-		files[name] = fmt.Appendf(nil, addSorterTemplate, LanguageVersion, guestPath+"/state")
+		name := filepath.Join(g.Root.Dir, mainDir, "sorters.go")
+		g.files[name] = fmt.Appendf(nil, addSorterTemplate, LanguageVersion, guestPath+"/state")
 	}
 }
 

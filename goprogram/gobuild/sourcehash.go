@@ -5,19 +5,20 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
 // hashFiles returns metadata.Source.Files. Stored modules hold its results, so they must stay the same in later
 // releases. Like a module, it does not depend on the checkout's directory.
-func (s *source) hashFiles() (string, error) {
+func hashFiles(all []*gosource.Listed, s *settings) (string, error) {
 	var lines []string
-	for _, l := range s.All {
+	for _, l := range all {
 		if l.Module == nil {
 			continue
 		}
 		for _, name := range slices.Concat(l.GoFiles, l.SFiles, l.EmbedFiles) {
-			text, err := s.settings.readFile(fsutil.Resolve(l.Dir, name))
+			text, err := s.readFile(fsutil.Resolve(l.Dir, name))
 			if err != nil {
 				return "", err
 			}
@@ -29,5 +30,5 @@ func (s *source) hashFiles() (string, error) {
 	}
 
 	slices.Sort(lines) // the order of packages is the go command's choice
-	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q", lines, s.settings.variables))), nil
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q", lines, s.variables))), nil
 }

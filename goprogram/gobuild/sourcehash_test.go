@@ -36,7 +36,7 @@ func TestStoredHashOfFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := s.hashFiles(); err != nil || (got == storedFilesHash) != c.isSame {
+		if got, err := hashFiles(s.All, s.settings); err != nil || (got == storedFilesHash) != c.isSame {
 			t.Errorf("%s: got %s, %v", c.name, got, err)
 		}
 	}

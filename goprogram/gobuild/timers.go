@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/goprogram/gosource"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
@@ -17,9 +18,8 @@ var timerStarters = []string{"time.AfterFunc", "time.After", "time.NewTimer", "t
 	"time.Sleep", "(*time.Timer).Reset", "(*time.Ticker).Reset"}
 
 // timerRefusal returns the reason why the timers of a program keep it from a cluster, or nil.
-func (s *source) timerRefusal(p *program) error {
-	// The timers of a raft.FSM fire behind its own Raft, and twins judge them.
-	if s.fsm != nil || !s.namesTimerStarter() {
+func timerRefusal(code *gosource.Code, p *program) error {
+	if !namesTimerStarter(code) {
 		return nil
 	}
 
@@ -29,12 +29,13 @@ func (s *source) timerRefusal(p *program) error {
 	}
 
 	var refusals []string
-	values := s.funcValues()
+	values := funcValues(code)
 	for _, root := range roots {
-		for _, t := range s.timersLeftBy(root, values) {
-			if name := s.timerFinding(t.call); !p.accepts(name) {
-				refusals = s.add(refusals, t.call.Pos(), fmt.Sprintf("%s starts a timer that outlives the call. To "+
-					"accept that it never fires, write:\n\t%s", s.CalleeName(t.call), name.Line()))
+		for _, t := range timersLeftBy(code, root, values) {
+			if name := timerFinding(code, t.call); !p.accepts(name) {
+				text := fmt.Sprintf("%s starts a timer that outlives the call. To "+
+					"accept that it never fires, write:\n\t%s", code.CalleeName(t.call), name.Line())
+				refusals = ordered.Add(refusals, withPosition(code.Fset, t.call.Pos(), text))
 			}
 		}
 	}
@@ -46,8 +47,8 @@ func (s *source) timerRefusal(p *program) error {
 		"above an update that does the work")
 }
 
-func (s *source) namesTimerStarter() bool {
-	for _, o := range s.Info.Uses {
+func namesTimerStarter(code *gosource.Code) bool {
+	for _, o := range code.Info.Uses {
 		if fn, ok := o.(*types.Func); ok && fn.Pkg() != nil && fn.Pkg().Path() == "time" &&
 			slices.Contains(timerStarters, fn.FullName()) {
 			return true
@@ -57,10 +58,10 @@ func (s *source) namesTimerStarter() bool {
 }
 
 // timerFinding returns the name of a timer that n starts.
-func (s *source) timerFinding(n ast.Node) accept.Finding {
+func timerFinding(code *gosource.Code, n ast.Node) accept.Finding {
 	name := "init"
-	if decl := gosource.Around[*ast.FuncDecl](s.Code, n); decl != nil { // also around a function literal
-		fn := s.Info.Defs[decl.Name].(*types.Func)
+	if decl := gosource.Around[*ast.FuncDecl](code, n); decl != nil { // also around a function literal
+		fn := code.Info.Defs[decl.Name].(*types.Func)
 		name = strings.Replace(fn.FullName(), fn.Pkg().Path()+".", "", 1)
 	}
 	return accept.In(accept.Timer, name)

@@ -32,7 +32,7 @@ func expectTimers(t *testing.T, dir string) (refusal string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	refusal = fmt.Sprint(s.timerRefusal(p))
+	refusal = fmt.Sprint(timerRefusal(s.Code, p))
 
 	text, err := os.ReadFile(filepath.Join(dir, "timers.go"))
 	if err != nil {

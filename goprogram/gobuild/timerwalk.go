@@ -33,7 +33,7 @@ type timer struct {
 
 // timerWalk reads the code of one goroutine.
 type timerWalk struct {
-	*source
+	*gosource.Code
 	// values has the functions that a variable may hold.
 	values  []funcValue
 	running []timer
@@ -52,9 +52,9 @@ type timerWalk struct {
 }
 
 // timersLeftBy returns the timers that a call of fn leaves running.
-func (s *source) timersLeftBy(fn *types.Func, values []funcValue) []timer {
-	w := &timerWalk{source: s, values: values, inlined: new(int)}
-	if decl := s.FuncDecl(fn); decl != nil {
+func timersLeftBy(code *gosource.Code, fn *types.Func, values []funcValue) []timer {
+	w := &timerWalk{Code: code, values: values, inlined: new(int)}
+	if decl := code.FuncDecl(fn); decl != nil {
 		w.inline(decl.Body)
 	}
 	if *w.inlined > maxInlined {
@@ -352,7 +352,7 @@ func (w *timerWalk) signal() {
 
 // spawn reads the call of a go statement.
 func (w *timerWalk) spawn(call *ast.CallExpr) {
-	other := &timerWalk{source: w.source, values: w.values, stack: slices.Clone(w.stack), inlined: w.inlined,
+	other := &timerWalk{Code: w.Code, values: w.values, stack: slices.Clone(w.stack), inlined: w.inlined,
 		isBackground: true}
 	other.read(call)
 	for _, t := range other.running {

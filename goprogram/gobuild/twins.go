@@ -11,21 +11,21 @@ import (
 )
 
 // addTwins adds the file that links package twin into the module, and exports the program's own snapshots.
-func (s *source) addTwins(files overlay, p *program) {
-	if !s.settings.isSupported() { // the hooks assume the signatures of the runtime's functions
+func (g *generator) addTwins(p *program) {
+	if !g.settings.isSupported() { // the hooks assume the signatures of the runtime's functions
 		return
 	}
 
-	guest := s.Root.ImportPath + "/" + mainDir + "/guest"
-	dir := filepath.Join(s.Root.Dir, mainDir)
+	guest := g.Root.ImportPath + "/" + mainDir + "/guest"
+	dir := filepath.Join(g.Root.Dir, mainDir)
 	link := fmt.Appendf(nil, twinsTemplate, LanguageVersion, guest, guest+"/twin")
-	files[filepath.Join(dir, "twins.go")] = s.appendKeepReply(link, p)
+	g.files[filepath.Join(dir, "twins.go")] = g.appendKeepReply(link, p)
 	if p.pair.snapshot != nil {
-		files[filepath.Join(dir, "snapshots.go")] = fmt.Appendf(nil, snapshotsTemplate, LanguageVersion,
+		g.files[filepath.Join(dir, "snapshots.go")] = fmt.Appendf(nil, snapshotsTemplate, LanguageVersion,
 			guest, guest+"/twin", metadata.SnapshotExport, metadata.RestoreExport)
 	}
-	if s.fsm != nil {
-		files[filepath.Join(dir, "snapshots.go")] = fmt.Appendf(nil, fsmSnapshotsTemplate, LanguageVersion,
+	if g.fsm != nil {
+		g.files[filepath.Join(dir, "snapshots.go")] = fmt.Appendf(nil, fsmSnapshotsTemplate, LanguageVersion,
 			guest, guest+"/twin", metadata.BeginSnapshotExport, metadata.SnapshotExport, metadata.RestoreExport)
 	}
 }
@@ -104,22 +104,23 @@ func ownRestore() {
 `
 
 // finishTwins redirects the calls in a module that was linked with addTwins, and adds the section that describes it.
-func (s *source) finishTwins(wasm []byte, p *program) []byte {
-	t := metadata.Twins{Local: p.local, Own: s.ownPaths(), Partial: s.partialMethods(p), Pair: p.pair.snapshot != nil}
+func (a *annotator) finishTwins(wasm []byte, p *program) []byte {
+	t := metadata.Twins{Local: p.local, Own: ownPaths(a.Code), Partial: a.classifier.partialMethods(p),
+		Pair: p.pair.snapshot != nil}
 	t.Streams = t.Pair && p.pair.streams(p.pair.restore)
-	if s.fsm != nil {
+	if a.fsm != nil {
 		t.Pair, t.Streams = true, true
-		t.PersistLocks = s.fsm.PersistLocks()
-		if failure := recovered(func() { t.ServerFields = s.fsm.ServerFields() }); failure != nil {
-			s.warn(s.fsm.Apply.Pos(), "the analysis of the server's fields has failed (%v)", failure)
+		t.PersistLocks = a.fsm.PersistLocks()
+		if failure := recovered(func() { t.ServerFields = a.fsm.ServerFields() }); failure != nil {
+			a.warn(a.fsm.Apply.Pos(), "the analysis of the server's fields has failed (%v)", failure)
 		}
 	} else {
-		s.describeOtherFSMs(&t, p)
+		a.describeOtherFSMs(&t, p)
 	}
 	if fn := p.pair.mismatch; fn != nil {
 		t.Mismatch = fn.Name() + strings.TrimPrefix(types.TypeString(fn.Type(), (*types.Package).Name), "func")
 	}
-	for _, l := range s.All {
+	for _, l := range a.All {
 		if !l.Standard && !l.IsUsers() {
 			t.Libraries = append(t.Libraries, l.ImportPath)
 		}
@@ -130,8 +131,8 @@ func (s *source) finishTwins(wasm []byte, p *program) []byte {
 }
 
 // describeOtherFSMs adds the machines in the package of an ordinary program, which may be only their server.
-func (s *source) describeOtherFSMs(t *metadata.Twins, p *program) {
-	machines := s.fsmSource().Candidates()
+func (a *annotator) describeOtherFSMs(t *metadata.Twins, p *program) {
+	machines := a.fsmSource.Candidates()
 	if machines == nil {
 		return
 	}
@@ -147,15 +148,15 @@ func (s *source) describeOtherFSMs(t *metadata.Twins, p *program) {
 		}
 		t.Outline = machines[0].NativeAdvice()
 	}); failure != nil {
-		s.warn(machines[0].Type.Obj().Pos(), "the analysis of the machine's server has failed (%v)", failure)
+		a.warn(machines[0].Type.Obj().Pos(), "the analysis of the machine's server has failed (%v)", failure)
 	}
 }
 
 // appendPair adds the section that keeps generated calls away from the program's own snapshots, if it has any.
 // For a raft.FSM, it keeps them from skipping indexes.
-func (s *source) appendPair(wasm []byte, p *program) []byte {
+func (a *annotator) appendPair(wasm []byte, p *program) []byte {
 	names := p.withheld(p.pair.has)
-	if s.fsm != nil {
+	if a.fsm != nil {
 		names = p.withheld(func(m method) bool { return m.fn == skipToIndex })
 	}
 	if names != nil {

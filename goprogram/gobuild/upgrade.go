@@ -21,7 +21,7 @@ func (s *source) upgradeSource() *upgrade.Source {
 		Code:            s.Code,
 		LinkerVariables: s.settings.variables,
 		ReadFile:        s.settings.readFile,
-		OneofCases:      s.oneofCases,
+		OneofCases:      s.classifier.oneofCases,
 		Report: func(d upgrade.Diagnostic) {
 			if d.IsRefusal {
 				s.refuse(d.Pos, "%s", d.Text)
@@ -44,14 +44,14 @@ func (s *source) checkState(p *program) *upgrade.Analysis {
 // addTypeLists adds a file to each of the user's packages that lists its types, so that an upgrade can find those of
 // the values in interfaces. The list also keeps the linker from removing the methods of a type that only the saved
 // state uses.
-func (s *source) addTypeLists(files overlay) {
-	for _, p := range s.Users {
+func (g *generator) addTypeLists() {
+	for _, p := range g.Users {
 		var list strings.Builder
 		for _, n := range p.DeclaredTypes() {
 			fmt.Fprintf(&list, "(*%s)(nil), ", n.Name())
 		}
 		name := filepath.Join(p.Dir, mainDir+"_types.go")
-		files[name] = fmt.Appendf(nil, typeListTemplate, LanguageVersion, p.Name, &list)
+		g.files[name] = fmt.Appendf(nil, typeListTemplate, LanguageVersion, p.Name, &list)
 	}
 }
 
@@ -67,8 +67,8 @@ func init() { lockstepAddTypes(%s) }
 `
 
 // addMigrations adds a file that lists the migrations, which may be unexported, to each package that has some.
-func (s *source) addMigrations(files overlay, migrations []upgrade.Migration) {
-	for _, p := range s.Users {
+func (g *generator) addMigrations(migrations []upgrade.Migration) {
+	for _, p := range g.Users {
 		var calls strings.Builder
 		generic := map[*types.TypeName]string{} // the cases of each generic receiver
 		for _, m := range migrations {
@@ -99,7 +99,7 @@ func (s *source) addMigrations(files overlay, migrations []upgrade.Migration) {
 				file = fmt.Appendf(file, genericMigrationTemplate, withTypeParameters(receiver), cases)
 			}
 		}
-		files[filepath.Join(p.Dir, mainDir+"_migrations.go")] = file
+		g.files[filepath.Join(p.Dir, mainDir+"_migrations.go")] = file
 	}
 }
 
@@ -137,8 +137,8 @@ func init() {
 `
 
 // addFunctionLists adds a file to each of the user's packages that lists the named functions that it uses.
-func (s *source) addFunctionLists(files overlay, functions []upgrade.NamedFunction) {
-	for _, p := range s.Users {
+func (g *generator) addFunctionLists(functions []upgrade.NamedFunction) {
+	for _, p := range g.Users {
 		var imports, list strings.Builder
 		names := map[*types.Package]string{p.Types: ""}
 		qualifier := func(other *types.Package) string {
@@ -156,7 +156,7 @@ func (s *source) addFunctionLists(files overlay, functions []upgrade.NamedFuncti
 		}
 		if list.Len() > 0 {
 			name := filepath.Join(p.Dir, mainDir+"_functions.go")
-			files[name] = fmt.Appendf(nil, functionListTemplate, LanguageVersion, p.Name, &imports, splitInit(list.String()))
+			g.files[name] = fmt.Appendf(nil, functionListTemplate, LanguageVersion, p.Name, &imports, splitInit(list.String()))
 		}
 	}
 }
@@ -174,8 +174,8 @@ func init() {
 `
 
 // addVariableLists adds a file to each of the user's packages that lists its watched variables.
-func (s *source) addVariableLists(files overlay, variables []upgrade.Variable) {
-	for _, p := range s.Users {
+func (g *generator) addVariableLists(variables []upgrade.Variable) {
+	for _, p := range g.Users {
 		var list strings.Builder
 		for _, v := range variables {
 			if v.Var.Pkg() == p.Types {
@@ -185,7 +185,7 @@ func (s *source) addVariableLists(files overlay, variables []upgrade.Variable) {
 		}
 		if list.Len() > 0 {
 			name := filepath.Join(p.Dir, mainDir+"_variables.go")
-			files[name] = fmt.Appendf(nil, variableListTemplate, LanguageVersion, p.Name, splitInit(list.String()))
+			g.files[name] = fmt.Appendf(nil, variableListTemplate, LanguageVersion, p.Name, splitInit(list.String()))
 		}
 	}
 }
