@@ -1,5 +1,6 @@
 // Package stdlib edits a mirror of Go's standard library, so that the clock, random numbers and map order in a user's
-// test binary can be controlled. For a raft.FSM, package fsmtest/judge/machine/sources does that.
+// test binary can be controlled. The mirror is a second GOROOT, with the edited files and with links to all others. The
+// edits only add hooks. For a raft.FSM, package fsmtest/judge/machine/sources supplies the values through them.
 //
 //	time.Now, Since, Until and Sleep ─────────────────────────────╮
 //	math/rand, os.CreateTemp, sync.Map, hash/maphash ─────────────┤
@@ -8,7 +9,7 @@
 //
 // Package sources can also replace TempDir in package testing, and the shared generator of math/rand.
 //
-// While a unit test is recorded, the runtime serves the sources itself: see added/runtime_recorded.txt.
+// While a unit test is recorded, the edited runtime supplies the values itself: see added/runtime_recorded.txt.
 //
 // edits.go has the changed lines, and the folder added has the new files of each edited package.
 //

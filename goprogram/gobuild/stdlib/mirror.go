@@ -9,12 +9,14 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
-// mirror returns a GOROOT that has the files, by their slash paths, and links to goroot for everything else.
+// mirror returns the path of a GOROOT that has the given files, by their slash paths, and symbolic links into goroot
+// for everything else.
 //
 // An overlay would not do. Go refuses one for the module cache, where a downloaded toolchain lives. And without
 // -trimpath, an overlaid file has its absolute path in the export data, in place of "$GOROOT/…", so that nearly every
 // package would be compiled again.
 func mirror(goroot string, files map[string][]byte) (string, error) {
+	// The folders above an edited file must be real ones. Each of their other entries becomes a link.
 	folders := map[string]bool{}
 	for name := range files {
 		for name != "." {

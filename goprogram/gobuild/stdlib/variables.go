@@ -4,10 +4,11 @@ package stdlib
 const (
 	// FixedSeedsVariable, if it is 1, fixes the seeds of hash tables.
 	FixedSeedsVariable = "LOCKSTEP_FIXED_SEEDS"
-	// OtherInitVariable, if it is 1, varies package initialization, and keeps each sync.Pool empty.
+	// OtherInitVariable, if it is 1, varies the values that package initialization reads, such as the clock and the
+	// seeds of hash/maphash. It also keeps each sync.Pool empty.
 	OtherInitVariable = "LOCKSTEP_MACHINE_OTHER_INIT"
-	// RecordedTestVariable, which has the name of a test, gives a process the same clock, random numbers and map order
-	// each time. It also runs parallel subtests in the order of their start.
+	// RecordedTestVariable, if it is set to the name of a test, gives a process the same clock, random numbers and map
+	// order each time. It also runs parallel subtests in the order of their start.
 	RecordedTestVariable = "LOCKSTEP_RECORDED_TEST"
 )
 
