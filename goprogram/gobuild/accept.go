@@ -12,7 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// readAccept reads the text after a //lockstep:accept.
+// readAccept reads the text after a //lockstep:accept. That directive names a finding that tests are not to report, and
+// gives the user's reason.
 func (r *directiveReader) readAccept(d *directives, pos token.Pos, text string) {
 	directive, err := accept.Parse(text)
 	switch {
@@ -23,24 +24,26 @@ func (r *directiveReader) readAccept(d *directives, pos token.Pos, text string) 
 		r.warn(pos, "//lockstep:accept has no effect here: it is for a finding about a raft.FSM")
 		return
 	case directive.Reason == accept.Placeholder:
-		// A pasted block gets one warning.
+		// Reports print directives with this placeholder. The user may paste many at once, and gets a single warning.
 		const warning = "//lockstep:accept has no reason yet: replace the word " + accept.Placeholder + " in each line"
 		if !slices.ContainsFunc(r.warnings, func(w string) bool { return strings.HasSuffix(w, warning) }) {
 			r.warn(pos, warning)
 		}
 	}
 
-	// The place is part of a module, which must not depend on its directory.
+	// The position is stored in the module, whose bytes must not depend on the checkout's directory.
 	at := r.Fset.Position(pos)
 	directive.Place = fmt.Sprintf("%s:%d", filepath.Base(at.Filename), at.Line)
 	d.accepted = append(d.accepted, directive)
 }
 
-// defectLines returns the lines of metadata.DeclarationsSection that excuse the defects of an ordinary package.
-func (a *annotator) defectLines(p *program) string {
-	if a.fsm != nil { // its own section has them
+// acceptLines returns the lines of metadata.DeclarationsSection that excuse findings in an ordinary package: its
+// //lockstep:accept directives, and metadata.ServerLine if its New may return the server around a raft.FSM.
+func (a *annotator) acceptLines(p *program) string {
+	if a.fsm != nil { // metadata.FSMSection has its directives
 		return ""
 	}
+
 	lines := metadata.AcceptLines(p.accepted)
 	hasProperty := slices.ContainsFunc(p.methods, func(m method) bool { return m.kind == property })
 	if !hasProperty && a.fsmSource.Candidates() != nil {
@@ -49,7 +52,8 @@ func (a *annotator) defectLines(p *program) string {
 	return lines
 }
 
-// warnOfAcceptsInTests warns of each //lockstep:accept in a test file of the root package, which a module lacks.
+// warnOfAcceptsInTests warns of each //lockstep:accept in a test file of the root package, since a module is built
+// without test files.
 func (r *directiveReader) warnOfAcceptsInTests() {
 	for _, path := range TestFiles(r.Root.Dir) {
 		text, _ := r.settings.readFile(path) // go test reports an error

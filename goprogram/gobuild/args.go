@@ -21,9 +21,10 @@ func withProgramName(wasm []byte) []byte {
 		return wasm
 	}
 
+	// Package os sets os.Args in its init functions. They now call programArgs of package guest for the value.
 	for i, name := range m.names {
 		if strings.HasPrefix(name, "os.init") {
-			m.bodies[i] = bytes.ReplaceAll(m.bodies[i], m.call(original), m.call(replacement))
+			m.bodies[i] = bytes.ReplaceAll(m.bodies[i], m.callBytes(original), m.callBytes(replacement))
 		}
 	}
 	return m.join()

@@ -21,7 +21,8 @@ type Options struct {
 	// Twins lets a search vary map order, random numbers and the clock, and reach the program's own snapshots. Such a
 	// module is not for replicas.
 	Twins bool
-	// NoJSON leaves out calls in JSON if none could differ from a call in Candid. The module then compiles faster.
+	// NoJSON leaves out the support for calls in JSON, if no such call could behave differently from one in Candid. The
+	// module then compiles faster.
 	NoJSON bool
 	// GivenJSON says that the user's own arguments may be in JSON. It overrides NoJSON, except for a raft.FSM.
 	GivenJSON bool
@@ -33,7 +34,7 @@ type Options struct {
 type Module struct {
 	// Wasm is the module's binary. It contains the Candid interface.
 	Wasm []byte
-	// Warnings name what the package uses although it does not work in a replica, each as "FILE:LINE: text".
+	// Warnings name the uses of features that do not work in a replica, each as "FILE:LINE: text".
 	Warnings []string
 	// Source has the user's files that contain statements, if Options.Cover is set.
 	Source []File
@@ -42,7 +43,8 @@ type Module struct {
 	// NotForClusters says why the package must not be installed on a cluster, or is nil. A search can still run it.
 	NotForClusters error
 
-	// explainLargeFSM completes the refusal of a raft.FSM's module for its size. It is nil for any other module.
+	// explainLargeFSM adds advice to the error with which a replica refuses the module as too large. It is nil unless
+	// the program is a raft.FSM.
 	explainLargeFSM func(refusal error) error
 }
 
@@ -73,10 +75,13 @@ func Build(ctx context.Context, dir string, o Options) (*Module, error) {
 	return m, nil
 }
 
+// build is Build with the settings in ctx. It loads and analyzes the package, generates the main package, links the
+// module, and appends the sections that describe it.
 func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	if err := precheck(ctx, dir, o); err != nil {
 		return nil, err
 	}
+
 	s, err := loadProgram(ctx, dir, o.Flags.PreferFSM)
 	if err != nil {
 		return nil, err
@@ -97,6 +102,7 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 		return nil, err
 	}
 
+	// Options.NoJSON is only a request: the module keeps its support for JSON wherever a call may need it.
 	var table *clientjson.Table
 	if s.fsm == nil { // the clients of a raft.FSM call its own server
 		table = jsonTable(s.Code, p)
@@ -106,7 +112,7 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	if takesJSON {
 		g.addJSON(p)
 	} else {
-		g.addJSONDraws()
+		g.addRandomAlignment()
 	}
 	if o.Twins {
 		g.addTwins(p)
@@ -133,29 +139,32 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	if table != nil {
 		wasm = appendSection(wasm, clientjson.Section, table.Encode())
 	}
-	wasm = a.appendPair(wasm, p)
+	wasm = a.appendExcludedMethods(wasm, p)
 	if s.fsm != nil {
 		wasm = appendSection(wasm, metadata.FSMSection, s.describeFSM(p).Encode())
 		coverage := &fsmCoverage{Source: s.fsmSource(), fsm: s.fsm, files: m.Source}
 		wasm = coverage.appendDispatch(wasm)
-		m.Source = coverage.coverableByFSM(p)
+		m.Source = coverage.reachableBlocks(p)
 		s.warnOfLargeFSM(len(wasm))
 	}
 	if o.Twins {
 		wasm = a.finishTwins(wasm, p)
 	}
-	if takesJSON && s.fsm == nil { // the clients of a raft.FSM are those of its own Raft
+	if takesJSON && s.fsm == nil { // the clients of a raft.FSM call its own server
 		wasm = appendIfRoom(wasm, contract.Section, contractSection(s.Code, p))
 	}
+
 	if s.effects.Failure != nil {
-		s.warnings = append(s.warnings, fmt.Sprintf("%s: the effects of its code are unknown (%v), so some warnings are "+
-			"missing, and an upgrade may be refused for a table that is filled lazily", dir, s.effects.Failure))
+		s.warnings = append(s.warnings, fmt.Sprintf(
+			"%s: the effects of its code are unknown (%v), so some warnings are "+
+				"missing, and an upgrade may be refused for a table that is filled lazily", dir, s.effects.Failure))
 	}
 	if misplaced := s.settings.declarations(dir).misplaced(); misplaced != "" {
 		s.warnings = append(s.warnings, misplaced)
 	}
 
-	built := &Module{Wasm: wasm, Warnings: s.warnings, Source: m.Source, HasPair: s.fsm == nil && p.pair.snapshot != nil}
+	built := &Module{Wasm: wasm, Warnings: s.warnings, Source: m.Source,
+		HasPair: s.fsm == nil && p.pair.snapshot != nil}
 	if s.fsm != nil {
 		// Its timers are not refused: they fire behind its own Raft, and twins judge them.
 		built.explainLargeFSM = func(refusal error) error { return s.explainLargeFSM(dir, refusal) }

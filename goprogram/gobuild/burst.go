@@ -7,8 +7,10 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// burstFile returns the file of the main package that exports metadata.BurstExport.
+// burstFile returns the file of the main package that exports metadata.BurstExport. Through that export, a search runs
+// many updates in one transaction, and checks the properties between them.
 func burstFile(p *program, guestPath string) []byte {
+	// Package guest identifies a method by its index in p.methods.
 	var updates strings.Builder
 	var invariants, atRest []int
 	for i, m := range p.methods {
@@ -21,6 +23,7 @@ func burstFile(p *program, guestPath string) []byte {
 			invariants = append(invariants, i)
 		}
 	}
+
 	return fmt.Appendf(nil, burstTemplate, LanguageVersion, guestPath, &updates, invariants, atRest,
 		metadata.BurstExport, metadata.BurstInvariants, metadata.BurstAtRest)
 }

@@ -24,6 +24,7 @@ func (l *linker) linkCached(ctx context.Context, files overlay, o Options) (m Mo
 	if err != nil {
 		return m, err
 	}
+
 	// A missing entry fails to decode, like a corrupt one.
 	if gob.NewDecoder(bytes.NewReader(o.Cache.Get(key))).Decode(&m) == nil {
 		return m, nil
@@ -33,7 +34,8 @@ func (l *linker) linkCached(ctx context.Context, files overlay, o Options) (m Mo
 		return m, err
 	}
 
-	// A file that was edited since go list ran would put the new program under the key of the old one.
+	// A file that was edited since go list ran would put the new program under the key of the old one. So the packages
+	// are listed again, and the module is stored only if the key is still the same.
 	if now, err := list(ctx, l.Root.Dir); err == nil {
 		var entry bytes.Buffer
 		current := &linker{Code: &gosource.Code{All: now, Root: l.Root}, settings: l.settings}
@@ -49,6 +51,7 @@ func (l *linker) linkCached(ctx context.Context, files overlay, o Options) (m Mo
 func (l *linker) linkWith(ctx context.Context, files overlay, o Options) (m Module, err error) {
 	err = withScratch("lockstep-build-", func(scratch string) (err error) {
 		if o.Cover {
+			// If coverage fails, the caller links the original overlay.
 			files = maps.Clone(files)
 			if m.Source, err = l.cover(ctx, files, scratch); err != nil {
 				return err

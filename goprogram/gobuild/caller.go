@@ -8,14 +8,17 @@ import (
 	"strings"
 )
 
-// callers collects the generic functions with which the main package binds and calls methods. The compiler infers their
-// types, since the main package cannot name unexported ones.
+// callers collects the generic functions through which the main package binds and calls the user's methods. They are
+// generic so that the compiler infers the parameter and result types: the main package cannot name unexported ones.
 type callers struct {
+	// declared has the text of each function without its name. The function at index i is named "generic" and i.
 	declared []string
-	source   strings.Builder
+	// source has the complete declarations, for the main package.
+	source strings.Builder
 }
 
-// fields returns the fields of a guest.Method that lead to m.
+// fields returns the Go source for the fields of the guest.Method that calls m, such as "Func: state.Get, Call:
+// generic0(state.Get)".
 func (c *callers) fields(p *program, m method) string {
 	shape := shapeOf(m.fn.Signature())
 	caller := c.declare(fmt.Sprintf(callerTemplate, shape.typeParams, shape.signature, shape.call))
@@ -23,7 +26,8 @@ func (c *callers) fields(p *program, m method) string {
 		return fmt.Sprintf("Func: %s, Call: %s(%[1]s)", m.value(), caller)
 	}
 
-	// The method value of an interface keeps the pointer, and finds the receiver anew in each call.
+	// A method value that is taken through an interface holds the pointer to the state, and so finds the current
+	// receiver in each call.
 	binder := c.declare(fmt.Sprintf(binderTemplate, shape.typeParams, m.fn.Name(), shape.signature))
 	value := binder + "(" + cmp.Or(m.receiver, "state") + ")"
 	name := p.stateType().Pkg().Name() + "." + p.stateType().Name() + "." + m.fn.Name()
@@ -31,7 +35,9 @@ func (c *callers) fields(p *program, m method) string {
 }
 
 const (
+	// callerTemplate adapts a method value to a function that takes the addresses of its arguments and results.
 	callerTemplate = "%s(f func%s) func(guest.Addresses) { return func(v guest.Addresses) { %s } }"
+	// binderTemplate takes a method value through an interface.
 	binderTemplate = "%s(receiver interface{ %s%s }) func%[3]s { return receiver.%[2]s }"
 )
 
@@ -45,7 +51,8 @@ func (p *program) mayCopyReceiver(m method) bool {
 	return isUsers && !types.Identical(m.fn.Signature().Recv().Type(), p.state)
 }
 
-// declare adds a function that lacks its name, unless it has been added before. It returns the name.
+// declare returns the name of a generic function, whose text is given from the type parameters on. Methods with the
+// same numbers of parameters and results share a function.
 func (c *callers) declare(function string) string {
 	if !slices.Contains(c.declared, function) {
 		// A method that is inlined into the main package would be missing from the engine's backtraces.
@@ -55,11 +62,14 @@ func (c *callers) declare(function string) string {
 	return fmt.Sprint("generic", slices.Index(c.declared, function))
 }
 
-// methodShape has the source for a signature in which each type is a type parameter.
+// methodShape has fragments of Go source for a method's signature, in which each type is replaced by a type parameter.
 type methodShape struct {
-	typeParams string // such as [T0, T1 any]
-	signature  string // such as (T0) (T1)
-	call       string // calls f with the variables at the guest.Addresses v
+	// typeParams is the list of type parameters, such as "[T0, T1 any]". It is "" if there are none.
+	typeParams string
+	// signature has the parameters and results, such as "(T0) (T1)".
+	signature string
+	// call is a statement that calls f. Its arguments and results are the variables at the guest.Addresses v.
+	call string
 }
 
 func shapeOf(signature *types.Signature) methodShape {

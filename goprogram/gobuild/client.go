@@ -32,7 +32,7 @@ func (c Client) Write(ctx context.Context, dir string) (_ WrittenClient, warning
 }
 
 // Refresh is like Write, but only if the client exists. It calls isCurrent after it has read the source, and writes
-// nothing if that reports false.
+// nothing if isCurrent reports false.
 func (c Client) Refresh(ctx context.Context, dir string,
 	isCurrent func() bool) (_ WrittenClient, warnings []string, err error) {
 	exists := func() bool {
@@ -75,6 +75,7 @@ func (c Client) programOf(s *source) (goclient.Program, error) {
 	if s.fsm != nil {
 		return goclient.Program{}, errors.New("it is a raft.FSM, whose clients are those of its own server")
 	}
+
 	clientDir := realPath(c.Dir)
 	for _, p := range s.Users {
 		if realPath(p.Dir) == clientDir {
@@ -82,6 +83,7 @@ func (c Client) programOf(s *source) (goclient.Program, error) {
 				"give the client a directory of its own, such as ./client", c.Dir)
 		}
 	}
+
 	p, _, err := s.analyze()
 	if err != nil {
 		return goclient.Program{}, err
@@ -120,7 +122,7 @@ func (c clientImports) allows(path string) bool {
 	return c.isVisible(path) && !c.importChangesGoMod(path)
 }
 
-// isVisible reports whether a package in dir may import the one with the given path. An internal package is visible
+// isVisible reports whether Go's rule for internal packages lets the client import path. An internal package is visible
 // below the parent of its directory "internal".
 func (c clientImports) isVisible(path string) bool {
 	parent, isInternal := gosource.InternalParent(path)
@@ -132,12 +134,14 @@ func (c clientImports) isVisible(path string) bool {
 		return false
 	}
 
+	// The client may be in another module, so the rule is applied to directories and not to import paths.
 	up := strings.Repeat("/..", 1+strings.Count(path[len(parent):], "/"))
 	return isWithin(c.dir, filepath.Join(realPath(c.Users[i].Dir), up))
 }
 
 // importChangesGoMod reports whether the user's go.mod would have to change, or the user's next go command would change
-// it, if a package in dir imported path. A dir outside the program's module has another go.mod, which is not known.
+// it, if the client imported path. It reports false for a client outside the program's module, whose go.mod is not
+// known.
 func (c clientImports) importChangesGoMod(path string) bool {
 	m := c.ModuleOf(path)
 	if m == nil || !isWithin(c.dir, realPath(c.Root.Module.Dir)) {

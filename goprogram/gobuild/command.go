@@ -29,9 +29,9 @@ func newCommandFinder(s *source) *commandFinder {
 	return &commandFinder{Code: s.Code, diagnostics: &s.diagnostics, classifier: &s.classifier, fsm: s.fsm}
 }
 
-// findCommands describes the commands that the program's methods decode from their arguments.
+// findCommands sets p.commands. A method's //lockstep:command directives take the place of the inference.
 func (f *commandFinder) findCommands(p *program) {
-	// The module decodes no command itself, so it need not know their oneofs.
+	// Only the user's code decodes commands, so the module need not register the oneofs that are found in them.
 	defer func(known []*types.Named) { f.classifier.oneofs = known }(slices.Clone(f.classifier.oneofs))
 	examples := func(parser types.Object) []string { return parserExamples(f.Code, parser) }
 	program := infer.New(infer.Source{Code: f.Code, Constructor: p.constructor,
@@ -39,7 +39,7 @@ func (f *commandFinder) findCommands(p *program) {
 
 	p.commands = command.Methods{}
 	for _, m := range p.methods {
-		directives := p.directed[m.fn.Origin()]
+		directives := p.commandDirectives[m.fn.Origin()]
 		for _, d := range directives {
 			if !program.Carries(d) {
 				f.refuse(m.fn.Pos(), "//lockstep:command: %s cannot carry the type %s", d.Format, f.TypeName(d.Type))
@@ -50,10 +50,11 @@ func (f *commandFinder) findCommands(p *program) {
 		if directives == nil {
 			found = f.inferCommands(program, m)
 		} else if found = program.Directed(m.fn, gotypes.Params(m.fn), directives); found == nil {
-			f.refuse(m.fn.Pos(), "%s has //lockstep:command, but no parameter that is a []byte or a string", m.fn.Name())
+			f.refuse(m.fn.Pos(), "%s has //lockstep:command, but no parameter that is a []byte or a string",
+				m.fn.Name())
 		}
 
-		// A token is encoded to pass through URLs.
+		// A page token is often in base64, so that it can pass through URLs. It is no command of an unknown format.
 		isToken := found != nil && found.Forms == nil && strings.Contains(found.Unknown, "base64") && takesToken(m)
 		if found != nil && !isToken {
 			p.commands[m.name] = found
@@ -63,7 +64,7 @@ func (f *commandFinder) findCommands(p *program) {
 
 // inferCommands returns the commands that m decodes, or nil.
 func (f *commandFinder) inferCommands(program *infer.Program, m method) *command.Method {
-	if m.isGuessed || m.fn == skipToIndex {
+	if m.isInferredGetter || m.fn == skipToIndex {
 		return nil
 	}
 	found := program.Method(m.fn, gotypes.Params(m.fn))
@@ -71,11 +72,12 @@ func (f *commandFinder) inferCommands(program *infer.Program, m method) *command
 		return found
 	}
 
-	// Apply takes the same commands as ApplyBatch, and a walk through it loses less. But Raft never calls it, so it may
-	// be a stub.
+	// The machine has ApplyBatch, which the adapter's Apply calls. The machine's own Apply takes the same commands, and
+	// the inference follows it more easily. But Raft never calls that Apply, so it may be a stub: the result with more
+	// forms wins.
 	apply := adapterMethod(f.Code, "ApplyAlone")
 	alone := program.Method(apply, gotypes.Params(apply))
-	if alone == nil || found != nil && len(found.Forms) > len(alone.Forms) {
+	if alone == nil || (found != nil && len(found.Forms) > len(alone.Forms)) {
 		return found
 	}
 	return alone
@@ -85,22 +87,23 @@ func (f *commandFinder) inferCommands(program *infer.Program, m method) *command
 // only effect is that a method which decodes base64 is not listed as one with commands of an unknown format.
 var tokenName = regexp.MustCompile(`(?i)(token|cursor|continuation)$`)
 
-// takesToken reports whether all that m could decode is a page token or the like. The search takes those from replies.
-// Any string of a query may be one.
+// takesToken reports whether the only input that m could decode is a page token or the like. A search takes such tokens
+// from earlier replies. Any string parameter of a query may be one.
 func takesToken(m method) bool {
 	found := false
 	for _, param := range gotypes.Params(m.fn) {
-		holders := []*types.Var{param}
+		// The fields of a request struct count as parameters.
+		inputs := []*types.Var{param}
 		if request, ok := gotypes.WithoutPointer(param.Type()).Underlying().(*types.Struct); ok {
-			holders = slices.Collect(request.Fields())
+			inputs = slices.Collect(request.Fields())
 		}
 
-		for _, v := range holders {
+		for _, v := range inputs {
 			isToken := tokenName.MatchString(v.Name())
 			if gotypes.IsBytes(v.Type()) && !isToken {
 				return false
 			}
-			found = found || isToken || m.kind == query && gotypes.IsBasicWith(v.Type(), types.IsString)
+			found = found || isToken || (m.kind == query && gotypes.IsBasicWith(v.Type(), types.IsString))
 		}
 	}
 	return found
@@ -111,7 +114,8 @@ var commandFormats = []command.Format{command.JSON, command.Gob, command.Protobu
 const commandSyntax = "want //lockstep:command FORMAT TYPE, where FORMAT is json, gob, protobuf or msgpack. " +
 	"If a byte before the encoding says its kind, add that constant"
 
-// readCommand parses the words of a directive //lockstep:command, which stands at pos in pkg.
+// readCommand parses the words of a //lockstep:command at pos in pkg: a format, a type, and an optional constant for
+// the byte that precedes the encoding. If ok is false, it has recorded a refusal.
 func (r *directiveReader) readCommand(pkg *types.Package, pos token.Pos,
 	words []string) (d infer.Directive, ok bool) {
 	d.Package = pkg
@@ -124,6 +128,7 @@ func (r *directiveReader) readCommand(pkg *types.Package, pos token.Pos,
 		return d, false
 	}
 
+	// Evaluating at pos makes the imports of the directive's file visible.
 	named, err := types.Eval(r.Fset, pkg, pos, words[1])
 	if err != nil || !named.IsType() {
 		r.refuse(pos, "//lockstep:command: %s is no type in this file", words[1])
@@ -142,6 +147,7 @@ func (r *directiveReader) readCommand(pkg *types.Package, pos token.Pos,
 		return d, true
 	}
 
+	// The conversion makes the type checker refuse a constant that does not fit a byte.
 	kind, err := types.Eval(r.Fset, pkg, pos, "byte("+words[2]+")")
 	if err != nil || kind.Value == nil {
 		r.refuse(pos, "//lockstep:command: %s is no constant from 0 to 255", words[2])

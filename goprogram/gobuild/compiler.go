@@ -12,9 +12,10 @@ import (
 // Compiler builds test binaries for the host, with the user's flags.
 type Compiler struct {
 	settings *settings
-	// dir is the directory whose go.mod or go.work applies. If it is "", each package has its own.
+	// dir is the directory whose go.mod or go.work applies. If it is "", the go command runs in each package's
+	// directory.
 	dir string
-	// flags follow the user's.
+	// flags are further flags for go test. They come after the user's flags, and so override them.
 	flags []string
 }
 
@@ -27,7 +28,8 @@ func TestFiles(dir string) []string {
 	return paths
 }
 
-// TestFiles is like the function, and adds the borrowed files.
+// TestFiles is like the function TestFiles, and adds the test files that are borrowed from a newer version (see
+// Borrowing).
 func (c *Compiler) TestFiles(dir string) []string {
 	paths := TestFiles(dir)
 	for path := range c.settings.replaced {
@@ -60,7 +62,7 @@ type TestBuild struct {
 // CompileError is the output of a go command that could not build a test. It lists all errors in the package.
 type CompileError string
 
-// Error returns the first of them.
+// Error returns the first error in the output.
 func (e CompileError) Error() string {
 	for line := range strings.Lines(string(e)) {
 		if !strings.HasPrefix(line, "# ") && !strings.HasPrefix(line, "go: downloading ") {
@@ -72,6 +74,7 @@ func (e CompileError) Error() string {
 
 // Compile builds a test binary. It writes none if build constraints exclude all test files.
 func (c *Compiler) Compile(ctx context.Context, b TestBuild) error {
+	// The go command takes only one overlay, so the files of b are merged with the user's own replacements.
 	settings := c.settings
 	files, replaced := overlay{}, map[string]string{}
 	maps.Copy(replaced, settings.replaced)
@@ -93,7 +96,8 @@ func (c *Compiler) Compile(ctx context.Context, b TestBuild) error {
 		dir, pattern = c.dir, b.Dir
 	}
 
-	ldflags := "-ldflags=" + strings.Join(append([]string{"-s", "-w"}, settings.variables...), " ")
+	// -gcflags=-e makes the compiler report all errors, and not only the first ten.
+	ldflags := "-ldflags=" + strings.Join(append([]string{"-s", "-w"}, settings.linkerVariables...), " ")
 	args := slices.Concat([]string{"test", "-c", "-vet=off", "-race=false", "-cover=false", "-gcflags=-e"},
 		settings.args, c.flags, []string{ldflags, "-overlay", list, "-o", b.Binary, pattern})
 	cmd := newGoCommand(ctx, dir, args...)
@@ -104,7 +108,8 @@ func (c *Compiler) Compile(ctx context.Context, b TestBuild) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case err != nil:
-		// The compiler names the copy of a file, whose name ends in the original's.
+		// The compiler's errors name the overlay's copy of a file, such as "test.overlay.3.store.go". Only "store.go"
+		// means something to the user.
 		lists := regexp.QuoteMeta(filepath.Base(list)) + "|" + regexp.QuoteMeta(borrowedOverlay)
 		copies := regexp.MustCompile(`(?m)^(\s*).*?(?:` + lists + `)\.\d+\.`)
 		return CompileError(copies.ReplaceAll(output, []byte("$1")))

@@ -19,8 +19,10 @@ type Constants = hints.Constants
 const (
 	// constantsMetadata names the private metadata section that has a module's Constants as JSON.
 	constantsMetadata = hints.ConstantsMetadata
-	// A module has at most maxConstants of each kind, and no string of more than maxStringBytes.
-	maxConstants, maxStringBytes = 1024, 64
+	// maxConstants limits the number of integers, and the number of strings, in one Constants.
+	maxConstants = 1024
+	// maxStringBytes is the length of the longest string that is kept.
+	maxStringBytes = 64
 )
 
 // ConstantsOf returns the constants of a built package. Other modules have none.
@@ -32,7 +34,7 @@ func ConstantsOf(p *wasmprogram.Program) Constants {
 // constants returns the values of the constant expressions in the user's packages, beginning with the root.
 func constants(code *gosource.Code) (c Constants) {
 	visit := func(n ast.Node) bool {
-		if call, ok := n.(*ast.CallExpr); ok && makesMessage(code, call) {
+		if call, ok := n.(*ast.CallExpr); ok && createsError(code, call) {
 			return false
 		}
 		if e, ok := n.(ast.Expr); ok && code.Info.Types[e].Value != nil {
@@ -41,6 +43,8 @@ func constants(code *gosource.Code) (c Constants) {
 		}
 		return true
 	}
+
+	// The root package comes first, so that the limit drops the constants of its dependencies.
 	for _, p := range slices.Backward(code.Users) {
 		for _, file := range p.Files {
 			ast.Inspect(file, visit)
@@ -49,13 +53,16 @@ func constants(code *gosource.Code) (c Constants) {
 	return c
 }
 
-// makesMessage reports whether call creates an error, whose text no argument is compared with. It knows only
-// the standard library, so the messages of other libraries become constants, which are useless but harmless.
-func makesMessage(code *gosource.Code, call *ast.CallExpr) bool {
+// createsError reports whether call creates an error. The constants in such a call are messages, with which no argument
+// is compared. It knows only the standard library, so the messages of other libraries become constants, which are
+// useless but harmless.
+func createsError(code *gosource.Code, call *ast.CallExpr) bool {
 	name := code.CalleeName(call)
 	return name == "errors.New" || name == "fmt.Errorf"
 }
 
+// addValue adds v to c if it is an integer or a string that is worth trying as an argument. An unsigned integer above
+// the range of int64 keeps its bits.
 func addValue(c *Constants, v constant.Value) {
 	switch v.Kind() {
 	case constant.Int:
@@ -73,6 +80,7 @@ func addValue(c *Constants, v constant.Value) {
 	}
 }
 
+// addConstant appends v to list, unless list has it already or is full.
 func addConstant[T comparable](list []T, v T) []T {
 	if len(list) == maxConstants || slices.Contains(list, v) {
 		return list

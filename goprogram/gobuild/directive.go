@@ -15,33 +15,45 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// directives are the comments of the form //lockstep:WORD in the user's packages.
+// directives has the contents of the //lockstep:WORD comments in the user's packages. docs/reference/directives.md
+// describes each.
 type directives struct {
-	queries      map[types.Object]bool // methods
-	ignored      map[types.Object]bool // methods and package variables
-	local        []metadata.Field      // the fields that may differ between replicas
-	localTypes   []*types.TypeName     // the types whose values may, as a whole
-	localGetters []*types.Func         // the methods of a raft.FSM that are not to be taken for getters
-	forUpgrades  *upgrade.Directives   // drop, version and migrate
-	dropped      []string              // the names after drop, as they are written
-	// directed has the types of commands that the user has named, by method.
-	directed map[types.Object][]infer.Directive
-	// accepted has the findings that are not to be reported.
+	// queries has the methods under //lockstep:query.
+	queries map[types.Object]bool
+	// ignored has the methods and package variables under //lockstep:ignore. It also has the migrations, and the
+	// package variables that //lockstep:local names.
+	ignored map[types.Object]bool
+	// local has the fields that may differ between replicas.
+	local []metadata.Field
+	// localTypes has the types whose whole values may differ between replicas. Only a source for the host has any.
+	localTypes []*types.TypeName
+	// localGetters has the methods that //lockstep:local names. They are not taken for getters of a raft.FSM.
+	localGetters []*types.Func
+	// forUpgrades has the directives drop, version and migrate.
+	forUpgrades *upgrade.Directives
+	// dropped has the names after //lockstep:drop, as they are written.
+	dropped []string
+	// commandDirectives has the //lockstep:command directives of each method.
+	commandDirectives map[types.Object][]infer.Directive
+	// accepted has the //lockstep:accept directives, which name findings that are not to be reported.
 	accepted []accept.Directive
-	// lossy has the types that a generated client may lose.
+	// lossy has the types after "//lockstep:accept lossy:". A generated client may send them although JSON drops a
+	// part.
 	lossy []string
+	// every has the //lockstep:every directives.
 	every []everyDirective
 }
 
 // directivePattern also accepts a space after the slashes, and any letter case: ignoring a mistyped directive would
-// change the program without a word.
+// change the program silently.
 var directivePattern = regexp.MustCompile(`^//\s*(?i:lockstep):(\S+)\s*(.*)`)
 
 // spacedPattern matches a comment that would be a directive without the space after its colon. It may be prose, so it
 // gets only a warning.
 var spacedPattern = regexp.MustCompile(`(?i)^//\s*lockstep:\s+(` + strings.Join(directiveNames, "|") + `)(\s|$)`)
 
-// everyInProse matches such a comment whose "every" is followed by no number.
+// everyInProse matches a comment such as "// lockstep: every replica ...", which gets no warning: no number follows its
+// "every".
 var everyInProse = regexp.MustCompile(`(?i)^//\s*lockstep:\s+every(\s+\D|\s*$)`)
 
 // directiveNames lists the cases of readDirective, for messages.
@@ -63,20 +75,23 @@ func newDirectiveReader(s *source) *directiveReader {
 		upgrades: s.upgradeSource(), isFSM: s.fsm != nil}
 }
 
+// readDirectives returns the directives of all the user's packages.
 func (r *directiveReader) readDirectives() directives {
 	d := directives{queries: map[types.Object]bool{}, ignored: map[types.Object]bool{},
-		forUpgrades: upgrade.NewDirectives(r.upgrades), directed: map[types.Object][]infer.Directive{}}
+		forUpgrades:       upgrade.NewDirectives(r.upgrades),
+		commandDirectives: map[types.Object][]infer.Directive{}}
 	for _, p := range r.Users {
 		for _, file := range p.Files {
 			refusals, warnings := r.refusals, r.warnings
-			objects, fields := documented(r.Code, file), documentedFields(p.ImportPath, file)
+			objects, fields := documentedObjects(r.Code, file), documentedFields(p.ImportPath, file)
 			for _, group := range file.Comments {
 				for _, c := range group.List {
 					r.readDirective(&d, c, objects[group], fields[group])
 				}
 			}
 
-			// A newer version's directives may name what this one lacks. Its own build checks them.
+			// A file that is borrowed from a newer version may have directives for declarations that this version
+			// lacks. Its diagnostics are discarded: the newer version's own build checks it.
 			if r.ForHost && r.settings.borrowed.has(r.Fset.File(file.FileStart).Name()) {
 				r.refusals, r.warnings = refusals, warnings
 			}
@@ -85,8 +100,9 @@ func (r *directiveReader) readDirectives() directives {
 	return d
 }
 
-// documented maps the comments of a file's methods and package variables to those objects.
-func documented(code *gosource.Code, file *ast.File) map[*ast.CommentGroup][]types.Object {
+// documentedObjects maps the comments of a file's methods, its lockstepFSM, and its package variables and constants to
+// those objects.
+func documentedObjects(code *gosource.Code, file *ast.File) map[*ast.CommentGroup][]types.Object {
 	objects := map[*ast.CommentGroup][]types.Object{}
 	for _, decl := range file.Decls {
 		if fn, ok := decl.(*ast.FuncDecl); ok && (fn.Recv != nil || fn.Name.Name == raftfsm.Function) {
@@ -132,7 +148,7 @@ func (r *directiveReader) readDirective(d *directives, c *ast.Comment, objects [
 		return
 	}
 
-	switch word, fields := strings.ToLower(match[1]), withoutRemark(strings.Fields(match[2])); word {
+	switch word, fields := strings.ToLower(match[1]), withoutTrailingComment(strings.Fields(match[2])); word {
 	case "query":
 		if len(objects) != 1 || !isMethod(objects[0]) {
 			r.refuse(c.Pos(), "//lockstep:query must stand directly above a method")
@@ -145,7 +161,7 @@ func (r *directiveReader) readDirective(d *directives, c *ast.Comment, objects [
 		if len(objects) != 1 || !isMethod(objects[0]) {
 			r.refuse(c.Pos(), "//lockstep:command must stand directly above a method")
 		} else if directive, ok := r.readCommand(objects[0].Pkg(), c.Pos(), fields); ok {
-			d.directed[objects[0]] = append(d.directed[objects[0]], directive)
+			d.commandDirectives[objects[0]] = append(d.commandDirectives[objects[0]], directive)
 		}
 	case "ignore":
 		if len(objects) == 0 {
@@ -169,7 +185,8 @@ func (r *directiveReader) readDirective(d *directives, c *ast.Comment, objects [
 		d.forUpgrades.ReadVersion(c.Pos(), fields)
 	case "migrate":
 		if len(objects) != 1 || !isMethod(objects[0]) {
-			r.refuse(c.Pos(), "//lockstep:migrate must stand directly above a method of the state, or of a struct in it")
+			r.refuse(c.Pos(),
+				"//lockstep:migrate must stand directly above a method of the state, or of a struct in it")
 			return
 		}
 		d.ignored[objects[0]] = true // no client may call it
@@ -189,8 +206,8 @@ func isMethod(o types.Object) bool {
 	return ok
 }
 
-// withoutRemark returns the words of a directive up to a further comment on its line.
-func withoutRemark(fields []string) []string {
+// withoutTrailingComment returns the words of a directive up to a further comment on its line.
+func withoutTrailingComment(fields []string) []string {
 	if i := slices.IndexFunc(fields, func(word string) bool { return strings.HasPrefix(word, "//") }); i >= 0 {
 		return fields[:i]
 	}

@@ -22,19 +22,29 @@
 //
 // A dependency that lacks something on wasip1 is built from a patched copy (patch.go).
 //
-// A raft.FSM becomes a program through the adapter of package raftfsm (fsm_load.go, fsm.go). A refusal is
-// sought before anything is compiled (fsm_precheck.go), and points to the native judge (fsm_refusal.go).
+// A raft.FSM becomes a program through the adapter of package raftfsm (fsm_load.go, fsm.go). If it cannot be a module,
+// the build tries to say so before it compiles anything (fsm_precheck.go), and points to the native judge
+// (fsm_refusal.go).
 //
 // Open offers the analyzed source to fuzz/native, which compiles it for the host (package.go).
 //
 // Inspect finds the raft.FSM of a test's lockstepFSM in the source for the host, with cgo (inspect.go, hostload.go).
+//
+// # Terms
+//
+//   - The target is the platform of a module, wasip1. The host is the platform that the build runs on.
+//   - The root is the package in the given directory. The user's packages are those that gosource.Listed.IsUsers names.
+//   - A machine is a type that implements raft.FSM. An ordinary program is a package whose New returns its state.
+//   - A getter is a method of a machine that returns a value and changes nothing. It becomes a query.
+//   - A refusal is a diagnostic that stops the build.
+//   - Generated calls are the calls that a search or a workload makes up.
 //
 // # Invariants
 //
 //   - Nothing is written to the user's module: the generated files exist only in an overlay. They import only what
 //     go.mod allows as it is, and -mod=mod changes a copy of it (gomod.go).
 //   - The same source and toolchain give the same bytes, in any directory.
-//   - A cached module is the one that a build would give. Build repeats the analysis, and Reuse its warnings.
+//   - A cached module is the one that a build would give. Build repeats the analysis, and Reuse stores its warnings.
 //   - A timer that outlives its call is for the caller to refuse, since a search can run the module (timerwalk.go).
 //   - What cannot be saved or called is a warning. The module itself refuses an upgrade that would lose data.
 //   - Every refusal and warning names a file and line, and what to do.

@@ -14,8 +14,8 @@ import (
 // maxEnumNames limits the constants of one type that a module names.
 const maxEnumNames = 1024
 
-// enums returns the names of the constants of each integer type that a variable, field, parameter or result of the
-// user's has.
+// enums returns the names of the constants of each enumeration, so that a value can be shown by its name. It covers the
+// integer types that occur in a variable, field, parameter or result of the user's code.
 func enums(code *gosource.Code) hints.Enums {
 	var declared []types.Type
 	for _, o := range code.Info.Defs {
@@ -29,7 +29,8 @@ func enums(code *gosource.Code) hints.Enums {
 		}
 	}
 
-	// The user's fields are among the variables, and those of libraries do not count.
+	// The closure enters elements and keys, but no fields: the user's fields are in declared already, and the fields of
+	// libraries do not count.
 	withoutFields := func(t types.Type) []types.Type { return gotypes.Parts(t)[len(gotypes.Fields(t)):] }
 	all := hints.Enums{}
 	for _, t := range ordered.Closure(withoutFields, declared...) {
@@ -42,7 +43,8 @@ func enums(code *gosource.Code) hints.Enums {
 	return all
 }
 
-// constantNames returns the names of the constants of type t by their values. Of two equal ones, the first counts.
+// constantNames returns the names of the constants of type t by their values. Of two constants with the same value, the
+// one on the earlier line wins.
 func constantNames(code *gosource.Code, t *types.Named) map[string]string {
 	constants := code.ConstantsOf(t)
 	position := func(c *types.Const) int { return code.Fset.Position(c.Pos()).Line }

@@ -21,7 +21,7 @@ import (
 const maxExamples = 64
 
 // formats lists examples of well-known formats. A pattern matches the lowercase "PATH.NAME" of a library's type or
-// function, and the first match counts. Each format has few examples, so that calls meet at the same value.
+// function, and the first match counts. Each format has few examples, so that different calls often use the same value.
 // The patterns are loose, so that they cover unknown libraries. A wrong match only adds texts that a parser rejects.
 var formats = []struct {
 	pattern  *regexp.Regexp
@@ -36,9 +36,11 @@ var formats = []struct {
 		[]string{"1", "2", "3", "10", "100", "0", "-1"}},
 	{regexp.MustCompile(`decimal|\bapd\b|^math/big\.(new)?(float|rat)$|^strconv\.parsefloat$`),
 		[]string{"1", "2", "10", "100", "0.5", "2.25", "0", "-1"}},
-	{regexp.MustCompile(`^net(/netip)?\..*(addrport|hostport)$`), []string{"192.0.2.1:80", "192.0.2.2:80", "[::1]:443"}},
+	{regexp.MustCompile(`^net(/netip)?\..*(addrport|hostport)$`),
+		[]string{"192.0.2.1:80", "192.0.2.2:80", "[::1]:443"}},
 	{regexp.MustCompile(`^net(/netip)?\..*(prefix|cidr)$`), []string{"192.0.2.0/24", "192.0.2.0/28", "2001:db8::/32"}},
-	{regexp.MustCompile(`^net(/netip)?\..*(addr|ip)$`), []string{"192.0.2.1", "192.0.2.2", "192.0.2.200", "2001:db8::1"}},
+	{regexp.MustCompile(`^net(/netip)?\..*(addr|ip)$`),
+		[]string{"192.0.2.1", "192.0.2.2", "192.0.2.200", "2001:db8::1"}},
 	{regexp.MustCompile(`semver|\.version$`), []string{"1.0.0", "1.2.3", "2.0.0"}},
 	{regexp.MustCompile(`^time\.parseduration$`), []string{"1s", "100ms", "1m30s"}},
 	{regexp.MustCompile(`^time\.time$`), []string{"2020-01-31T12:00:00Z", "2030-01-31T12:00:00Z"}},
@@ -61,13 +63,13 @@ func formatOf(o types.Object) []string {
 	return nil
 }
 
-// parserExamples returns texts that a method is likely to accept.
+// parserExamples returns texts that a parsing method, such as UnmarshalText, is likely to accept.
 func parserExamples(code *gosource.Code, method types.Object) []string {
 	return slices.Concat(parserTexts(code, method))
 }
 
-// parserTexts returns the texts that a method's source suggests. If those are fewer than two, guesses has one of every
-// format.
+// parserTexts returns the texts that the source of a parsing method suggests. If there are fewer than two, guesses has
+// some plain words and numbers, and one example of every format.
 func parserTexts(code *gosource.Code, method types.Object) (suggested, guesses []string) {
 	f := exampleFinder{Code: code, seen: map[types.Object]bool{}}
 	f.visit(method)
@@ -85,7 +87,9 @@ func parserTexts(code *gosource.Code, method types.Object) (suggested, guesses [
 // exampleFinder collects examples from the code that an UnmarshalText method uses.
 type exampleFinder struct {
 	*gosource.Code
-	seen     map[types.Object]bool
+	// seen has the objects that have been visited.
+	seen map[types.Object]bool
+	// examples has at most maxExamples different texts, in the order in which they were found.
 	examples []string
 }
 
@@ -100,6 +104,7 @@ func (f *exampleFinder) visit(o types.Object) {
 		return
 	}
 	f.seen[o] = true
+
 	fn, isFunc := o.(*types.Func)
 	switch {
 	case f.Owns(o.Pkg()) && (isFunc || gotypes.IsPackageVariable(o)):
@@ -119,8 +124,10 @@ func (f *exampleFinder) visit(o types.Object) {
 // says nothing about the input. A parser with another name adds no examples.
 var parsingMethod = regexp.MustCompile(`^(Unmarshal|SetString|Parse|Scan)`)
 
+// inspect is the callback of ast.Inspect. It takes examples from string constants, except the messages of errors, and
+// visits the objects that the code uses.
 func (f *exampleFinder) inspect(n ast.Node) bool {
-	if call, ok := n.(*ast.CallExpr); ok && makesMessage(f.Code, call) {
+	if call, ok := n.(*ast.CallExpr); ok && createsError(f.Code, call) {
 		return false
 	}
 	if e, ok := n.(ast.Expr); ok && f.Info.Types[e].Value != nil {
@@ -136,9 +143,12 @@ func (f *exampleFinder) inspect(n ast.Node) bool {
 }
 
 var (
-	scanVerb  = regexp.MustCompile(`%\d*[dfgsvx]`)
-	separator = regexp.MustCompile(`^[^\pL\pN]+$`)
-	prefix    = regexp.MustCompile(`[-_:/#]$`)
+	// scanVerb matches a verb in a format of fmt.Sscanf, as in "%d-%d".
+	scanVerb = regexp.MustCompile(`%\d*[dfgsvx]`)
+	// separatorPattern matches a text without letters and digits, such as "/".
+	separatorPattern = regexp.MustCompile(`^[^\pL\pN]+$`)
+	// prefixPattern matches a text that ends like a prefix, such as "user:".
+	prefixPattern = regexp.MustCompile(`[-_:/#]$`)
 )
 
 // examplesFrom returns the texts that a constant in a parser suggests. It guesses the role of the constant from its
@@ -149,9 +159,9 @@ func examplesFrom(c string) []string {
 		return nil
 	case scanVerb.MatchString(c):
 		return []string{scanVerb.ReplaceAllString(c, "1"), scanVerb.ReplaceAllString(c, "2")}
-	case separator.MatchString(c):
+	case separatorPattern.MatchString(c):
 		return []string{c, "1" + c + "2", "2" + c + "1", "a" + c + "b", "1" + c + "2" + c + "3"}
-	case prefix.MatchString(c):
+	case prefixPattern.MatchString(c):
 		return []string{c + "1", c + "2"}
 	}
 	return []string{c}

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// Flags are the flags of another go command, which a build follows so that it compiles the same program.
+// Flags are the flags of another go command, such as the user's go test. A build follows them so that it compiles the
+// same program.
 type Flags struct {
 	// Args have the form -name=value, and override GOFLAGS.
 	Args []string
@@ -15,11 +16,12 @@ type Flags struct {
 	Dir string
 	// Experiment, if not "", replaces GOEXPERIMENT.
 	Experiment string
-	// PreferFSM selects the raft.FSM of a package that is also an ordinary program, unless that has its own snapshots.
+	// PreferFSM selects the raft.FSM of a package that is also an ordinary program, unless the ordinary program has its
+	// own Snapshot and Restore.
 	PreferFSM bool
 }
 
-// flagValues has the values of each flag, in the order in which the go command reads them.
+// flagValues maps the name of a flag, without dashes, to its values in the order in which the go command reads them.
 type flagValues map[string][]string
 
 func parseFlags(args []string) flagValues {
@@ -39,8 +41,9 @@ func (f flagValues) last(name string) (string, bool) {
 	return f[name][len(f[name])-1], true
 }
 
-// toolFlags returns the arguments that -ldflags or -gcflags may pass to a tool. A value for all packages replaces the
-// earlier ones. pattern is a package pattern on which the result depends, or "".
+// toolFlags returns the arguments that the flag name, "ldflags" or "gcflags", may pass to its tool. A value has the
+// form [PATTERN=]ARGS, and one for all packages replaces the earlier values. pattern is "" unless some of the arguments
+// apply only to the packages that match it.
 func (f flagValues) toolFlags(name string) (args []string, pattern string) {
 	for _, value := range f[name] {
 		packages := "all"
@@ -58,8 +61,8 @@ func (f flagValues) toolFlags(name string) (args []string, pattern string) {
 	return args, pattern
 }
 
-// linkerVariables returns the -X flags of -ldflags. The others do not change what a program does, and some would break
-// the module: -s strips the functions' names.
+// linkerVariables returns the -X flags of -ldflags. Its other flags do not change what a program does, and some would
+// break the module: -s strips the functions' names.
 func (f flagValues) linkerVariables() (variables []string, err error) {
 	args, pattern := f.toolFlags("ldflags")
 	for i := 0; i < len(args); i++ {
@@ -103,9 +106,12 @@ func splitQuoted(text string) (fields []string) {
 		if text = strings.TrimLeft(text, spaces); text == "" {
 			return fields
 		}
+
+		// ends has the characters that end the field.
 		ends := spaces
 		if text[0] == '\'' || text[0] == '"' {
-			ends, text = text[:1], text[1:]
+			ends = text[:1]
+			text = text[1:]
 		}
 		end := strings.IndexAny(text, ends)
 		if end < 0 {

@@ -17,13 +17,16 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// This file makes a program of a raft.FSM.
+// A raft.FSM has no methods that a client could call. So the build adds an adapter to its package: a file with a
+// constructor, and with a method Apply that makes a log entry of its argument. The program consists of that update, an
+// update that skips log indexes, and the machine's properties and getters.
 
 func adapterPath(code *gosource.Code) string {
 	return filepath.Join(code.Root.Dir, metadata.AdapterFile)
 }
 
-// addAdapter adds the machine's adapter to the root package, so that the analysis follows a command through it.
+// addAdapter adds the adapter of s.fsm to the root package, so that the analysis can follow a command through it. args
+// replace the default arguments of the machine's constructor.
 func (s *source) addAdapter(args ...string) error {
 	s.adapter = []byte(LanguageVersion + s.fsm.Adapter(args...))
 	file, err := parser.ParseFile(s.Fset, adapterPath(s.Code), s.adapter, parser.SkipObjectResolution)
@@ -45,17 +48,18 @@ func adapterMethod(code *gosource.Code, name string) *types.Func {
 func (f *programFinder) newFSMProgram(constructor *types.Func) *program {
 	p := &program{directives: f.reader.readDirectives(), state: types.NewPointer(f.fsm.Type), constructor: constructor}
 
+	// The user cannot annotate the adapter, so its Apply inherits the //lockstep:command directives of the machine.
 	apply := adapterMethod(f.Code, "Apply")
 	for _, fn := range []*types.Func{f.fsm.Apply, f.fsm.ApplyBatch, f.fsm.Constructor} {
 		if fn != nil {
-			p.directed[apply] = append(p.directed[apply], p.directed[fn.Origin()]...)
+			p.commandDirectives[apply] = append(p.commandDirectives[apply], p.commandDirectives[fn.Origin()]...)
 		}
 	}
 	p.methods = []method{{fn: apply, name: metadata.ApplyExport, kind: update, receiver: "adapter(state)"}}
 	return p
 }
 
-// findFSMProgram is findProgram for a machine.
+// findFSMProgram returns the program of f.fsm, whose adapter must have been added.
 func (f *programFinder) findFSMProgram() *program {
 	p := f.newFSMProgram(f.Root.Types.Scope().Lookup(raftfsm.AdapterNew).(*types.Func))
 	p.methods = append(p.methods,
@@ -65,7 +69,7 @@ func (f *programFinder) findFSMProgram() *program {
 	if base := f.fsm.Base; base != nil {
 		f.addFSMMethods(p, base, baseReceiver)
 
-		// A field that is local in one of the two types is local in the other.
+		// With `type fsm Store`, a field that is local in one of the two types is local in the other.
 		other := map[string]string{base.Obj().Name(): f.fsm.Name(), f.fsm.Name(): base.Obj().Name()}
 		for i, field := range p.local {
 			if field.Package == f.Root.ImportPath {
@@ -78,18 +82,20 @@ func (f *programFinder) findFSMProgram() *program {
 	return p
 }
 
-// skipToIndex stands for that method of guest.RaftLog.
+// skipToIndex describes the method SkipToIndex of guest.RaftLog. Package guest is not part of the loaded source, so the
+// signature is built by hand.
 var skipToIndex = types.NewFunc(token.NoPos, nil, "SkipToIndex", types.NewSignatureType(nil, nil, nil,
 	types.NewTuple(types.NewParam(token.NoPos, nil, "index", types.Typ[types.Uint64])),
 	types.NewTuple(types.NewParam(token.NoPos, nil, "", types.Universe.Lookup("error").Type())), false))
 
-// addFSMMethods adds the properties, queries and getters of t. receiver is as in method.
+// addFSMMethods adds the properties, queries and getters of t. receiver is their method.receiver. The other methods of
+// t are left out, since only log entries may change a machine.
 func (f *programFinder) addFSMMethods(p *program, t *types.Named, receiver string) {
 	for _, m := range f.exportedMethods(p, types.NewPointer(t)) {
 		m.receiver = receiver
-		if p.takesForGetter(f.fsm, m) {
+		if p.infersGetter(f.fsm, m) {
 			m.kind = query
-			m.isGuessed = true
+			m.isInferredGetter = true
 		}
 		if m.kind != update {
 			f.addMethod(p, m)
@@ -97,19 +103,20 @@ func (f *programFinder) addFSMMethods(p *program, t *types.Named, receiver strin
 	}
 }
 
-// isUnmarked reports whether m is no property, and no directive says whether it is a query.
+// isUnmarked reports whether m is no property, and is named by neither //lockstep:query nor //lockstep:local.
 func (p *program) isUnmarked(m method) bool {
 	return m.kind == update && !slices.Contains(p.localGetters, m.fn.Origin())
 }
 
-// takesForGetter reports whether m is a getter of the machine, although no directive says so.
-func (p *program) takesForGetter(machine *raftfsm.Machine, m method) bool {
+// infersGetter reports whether m has no directive, and its source shows that it is a getter of the machine.
+func (p *program) infersGetter(machine *raftfsm.Machine, m method) bool {
 	return p.isUnmarked(m) && machine.IsGetter(m.fn, p.isLocal)
 }
 
 // Getters returns the names of the methods that would be the machine's queries in a module.
 //
-// A native call is not undone. So if the effects of the code are unknown, only those under //lockstep:query count.
+// The changes of a native call are not undone, as those of a query are. So if the effects of the code are unknown, only
+// the methods under //lockstep:query count.
 func (in *Inspection) Getters() (names []string) {
 	if in.Result == nil {
 		return nil
@@ -121,7 +128,7 @@ func (in *Inspection) Getters() (names []string) {
 	seen := map[string]bool{}
 	for _, t := range in.Result.Types() {
 		for _, m := range finder.exportedMethods(p, types.NewPointer(t)) {
-			isGetter := m.kind == query || p.takesForGetter(in.Result, m) && in.Source.Failure == nil
+			isGetter := m.kind == query || (p.infersGetter(in.Result, m) && in.Source.Failure == nil)
 			if name := m.fn.Name(); isGetter && !seen[name] {
 				names = append(names, name)
 			}
@@ -131,7 +138,8 @@ func (in *Inspection) Getters() (names []string) {
 	return names
 }
 
-// Risks returns the clauses of raftfsm.Risks for the machine of a test. A module has its own in metadata.FSM.Untested.
+// Risks returns a clause for each risk of a test's machine that tests cannot show, such as a method that writes
+// replicated fields outside the log: see raftfsm.Risks. A module has its clauses in metadata.FSM.Untested.
 func (in *Inspection) Risks() []string {
 	if !in.Source.IsTest(in.Function.Pos()) {
 		return nil
@@ -161,12 +169,13 @@ func (f *programFinder) risks(p *program, machines ...*raftfsm.Machine) []string
 func (p *program) isLocal(o types.Object) bool {
 	switch o := o.(type) {
 	case *types.Func:
-		return isUnavailable(o)
+		return isUnsupportedFunc(o)
 	case *types.Var:
 		isMarked := func(f metadata.Field) bool { return o.IsField() && isField(o, f) }
+		// A local type covers its own fields, and each field that holds a value of the type.
 		isOfType := func(n *types.TypeName) bool {
 			return slices.Contains(gotypes.Fields(n.Type()), o) ||
-				o.IsField() && types.Identical(gotypes.WithoutPointer(o.Type()), n.Type())
+				(o.IsField() && types.Identical(gotypes.WithoutPointer(o.Type()), n.Type()))
 		}
 		return p.ignored[o] || slices.ContainsFunc(p.local, isMarked) || slices.ContainsFunc(p.localTypes, isOfType)
 	}
@@ -186,8 +195,8 @@ func isField(v *types.Var, f metadata.Field) bool {
 	return declared == v.Origin()
 }
 
-// readers returns the queries and the properties among all.
-func readers(all []method) (methods []*types.Func) {
+// readOnlyMethods returns the queries and the properties among all.
+func readOnlyMethods(all []method) (methods []*types.Func) {
 	for _, m := range all {
 		if m.kind != update {
 			methods = append(methods, m.fn)
@@ -198,13 +207,13 @@ func readers(all []method) (methods []*types.Func) {
 
 // reachOfFSM returns the declarations that the machine may run, in the order of the source.
 func (s *source) reachOfFSM(p *program) []ast.Node {
-	code := s.fsmSource().Reach(append(s.fsm.Code(), readers(p.methods)...)...)
+	code := s.fsmSource().Reach(append(s.fsm.Code(), readOnlyMethods(p.methods)...)...)
 	slices.SortFunc(code, func(a, b ast.Node) int { return cmp.Compare(a.Pos(), b.Pos()) })
 	return code
 }
 
 // omitUnreachedPatches removes the warnings about patched packages, unless the machine calls into such a library. A
-// test that reaches a patch is undecided all the same.
+// test that reaches patched code is undecided even without the warning.
 func (s *source) omitUnreachedPatches(p *program) {
 	called := map[string]bool{}
 	for _, o := range s.Uses(s.reachOfFSM(p)...) {
@@ -213,23 +222,26 @@ func (s *source) omitUnreachedPatches(p *program) {
 		}
 	}
 
+	// The text of patchWarning begins with the package's import path.
 	s.warnings = slices.DeleteFunc(s.warnings, func(warning string) bool {
 		path, _, _ := strings.Cut(warning, " ")
 		return slices.Contains(s.settings.patches.warnings, warning) && !called[path]
 	})
 }
 
-// largeModule is the default limit of a module's size.
+// largeModule is a replica's default limit on the size of a module, in bytes.
 const largeModule = 64 << 20
 
 func (s *source) warnOfLargeFSM(size int) {
 	if size > largeModule {
-		s.warn(s.fsm.Type.Obj().Pos(), "the module of %s has %d MiB, since it links all that its package imports: give "+
-			"the files of the server around it //go:build !wasip1", s.fsm.Name(), size>>20)
+		s.warn(s.fsm.Type.Obj().Pos(),
+			"the module of %s has %d MiB, since it links all that its package imports: give "+
+				"the files of the server around it //go:build !wasip1", s.fsm.Name(), size>>20)
 	}
 }
 
-// addFSMFiles adds the adapter, and the file of the main package that gives it the log.
+// addFSMFiles adds the adapter, and the file of the main package that supplies the adapter with the index, term and
+// time of each entry.
 func (g *generator) addFSMFiles(guestPath string) {
 	g.files[adapterPath(g.Code)] = g.adapter
 	g.files[filepath.Join(g.Root.Dir, mainDir, "fsm.go")] = fmt.Appendf(nil, fsmTemplate, LanguageVersion,
@@ -255,6 +267,8 @@ func adapter(state any) user.%[6]s {
 }
 `
 
+// describeFSM returns the contents of metadata.FSMSection. Its Untested lists the limits of a search, which the verdict
+// repeats.
 func (s *source) describeFSM(p *program) *metadata.FSM {
 	f := &metadata.FSM{Type: s.fsm.Name(), Creation: s.fsm.Creation(), Untested: s.fsm.Untested()}
 	f.Package = s.Root.Name
@@ -263,7 +277,7 @@ func (s *source) describeFSM(p *program) *metadata.FSM {
 		f.Constructor = s.fsm.Constructor.Name()
 	}
 	for _, m := range p.methods {
-		if m.isGuessed {
+		if m.isInferredGetter {
 			f.Getters = append(f.Getters, m.name)
 		}
 	}
@@ -279,13 +293,14 @@ func (s *source) describeFSM(p *program) *metadata.FSM {
 		f.Untested = append(f.Untested, "package variables were not compared ("+strings.Join(excused, ", ")+")")
 	}
 
-	isDisplaced := func(m method) bool { return m.kind == property && !p.discards(m.fn.Origin()) }
+	// If the package is also an ordinary program, the properties of that program's state are not in this module.
+	isDisplaced := func(m method) bool { return m.kind == property && !p.isReadOnly(m.fn.Origin()) }
 	if other, _ := s.ordinaryProgram(); other != nil && slices.ContainsFunc(other.methods, isDisplaced) {
 		f.Untested = append(f.Untested, "the properties of "+other.stateType().Name()+" were not judged")
 	}
 
 	finder := newProgramFinder(s)
-	if failure := recovered(func() { f.Untested = append(f.Untested, finder.risks(p, s.fsm)...) }); failure != nil {
+	if failure := catchPanic(func() { f.Untested = append(f.Untested, finder.risks(p, s.fsm)...) }); failure != nil {
 		s.warn(s.fsm.Type.Obj().Pos(), "the analysis of the replicated fields has failed (%v)", failure)
 	}
 	return f

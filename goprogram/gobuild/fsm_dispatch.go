@@ -21,7 +21,8 @@ type fsmCoverage struct {
 	files []File
 }
 
-// appendDispatch adds metadata.DispatchSection to the module of a raft.FSM, if it has the blocks of line coverage.
+// appendDispatch adds metadata.DispatchSection to the module of a raft.FSM, if the module has line coverage. The
+// section names the first block of each kind of command, and the blocks that reject an entry.
 func (c *fsmCoverage) appendDispatch(wasm []byte) []byte {
 	if len(c.files) == 0 {
 		return wasm
@@ -41,6 +42,7 @@ func (c *fsmCoverage) appendDispatch(wasm []byte) []byte {
 	return appendSection(wasm, metadata.DispatchSection, d.Encode())
 }
 
+// branchBlocks returns the name and the first block of each branch. It omits a branch that lies in no block.
 func (c *fsmCoverage) branchBlocks(branches []raftfsm.Branch) (blocks []metadata.Branch) {
 	for _, b := range branches {
 		if block, ok := c.blockAt(b.Body[0]); ok {
@@ -50,13 +52,14 @@ func (c *fsmCoverage) branchBlocks(branches []raftfsm.Branch) (blocks []metadata
 	return blocks
 }
 
-// coverableByFSM returns the part of covered that the constructor and the calls reach. A search cannot run the
-// server around a machine, and does not count the snapshots of twins.
-func (c *fsmCoverage) coverableByFSM(p *program) (part []File) {
-	called := readers(p.methods)
-	spans := map[string][]Block{}
+// reachableBlocks returns c.files with only the blocks that the constructor, Apply, the queries and the properties may
+// reach. Coverage is measured against these: a search cannot run the server around a machine, and does not count the
+// snapshots that twins take.
+func (c *fsmCoverage) reachableBlocks(p *program) (part []File) {
+	called := readOnlyMethods(p.methods)
+	spans := map[string][]Block{} // the extents of the reached declarations, by File.Name
 	for _, decl := range c.Reach(append(called, c.fsm.Constructor, c.fsm.Apply, c.fsm.ApplyBatch)...) {
-		name, start := c.coveredPlace(decl.Pos())
+		name, start := c.fileOffset(decl.Pos())
 		spans[name] = append(spans[name], Block{Start: start, End: start + int(decl.End()-decl.Pos())})
 	}
 
@@ -72,20 +75,21 @@ func (c *fsmCoverage) coverableByFSM(p *program) (part []File) {
 	return part
 }
 
-// coveredPlace returns the File.Name and the offset of a position in the user's source.
-func (c *fsmCoverage) coveredPlace(pos token.Pos) (name string, offset int) {
+// fileOffset returns the File.Name and the offset of a position in the user's source.
+func (c *fsmCoverage) fileOffset(pos token.Pos) (name string, offset int) {
 	at := c.Fset.PositionFor(pos, false)
 	return path.Join(c.PackageAt(pos).ImportPath, filepath.Base(at.Filename)), at.Offset
 }
 
 // blockAt returns the ID of the block in which a statement begins.
 func (c *fsmCoverage) blockAt(statement ast.Stmt) (id int, ok bool) {
+	// For a statement in braces, the first statement inside them counts.
 	for block, isBlock := statement.(*ast.BlockStmt); isBlock && len(block.List) > 0; {
 		statement = block.List[0]
 		block, isBlock = statement.(*ast.BlockStmt)
 	}
 
-	name, offset := c.coveredPlace(statement.Pos())
+	name, offset := c.fileOffset(statement.Pos())
 	for _, f := range c.files {
 		for i := 0; f.Name == name && i < len(f.Blocks); i++ {
 			if b := f.Blocks[i]; b.Start <= offset && offset < b.End {

@@ -9,13 +9,14 @@ import (
 	"slices"
 )
 
-// The go command imports no package main. So one with a raft.FSM gets another name, and its func main never runs.
+// The generated main package imports the user's, and the go command refuses an import of package main. So a package
+// main with a raft.FSM gets another name, and its func main never runs.
 
-// renamedMain is that name. It keeps the columns of the source, and is the same for all versions of a program, whose
-// saved state has the names of types.
+// renamedMain is the new name. It is as long as "main", so the columns of the source stay. It must be the same for all
+// versions of a program, since the saved state of an upgrade has the names of types.
 const renamedMain = "Main"
 
-// renameMain renames the root package for the analysis, if it needs that.
+// renameMain renames the root package for the analysis, if it is a package main with a raft.FSM.
 func (s *source) renameMain() {
 	if s.fsm != nil && s.Root.Name == "main" {
 		s.Root.Name = renamedMain

@@ -12,8 +12,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/goversion"
 )
 
-// DeclaresNativeFSM reports whether a test file in dir declares lockstepFSM with one parameter, and is compiled for
-// this machine with the tags of GOFLAGS and the tag lockstep. It reads only syntax, and not the files of an -overlay.
+// A function lockstepFSM creates the user's raft.FSM. In a test file it takes a testing.TB, and the machine is judged
+// natively. In any other file it has no parameter, and the machine is built as a module. This file finds those
+// declarations, by syntax alone.
+
+// DeclaresNativeFSM reports whether a test file in dir declares lockstepFSM with one parameter, and is compiled for the
+// host with the tags of GOFLAGS and the tag lockstep. It reads only syntax, and not the files of an -overlay.
 func DeclaresNativeFSM(dir string) (bool, error) {
 	found, err := raftfsm.Declarations(dir)
 	if !slices.ContainsFunc(found, isNative) { // most packages need no go command
@@ -43,7 +47,7 @@ func (all declarations) hasNative() bool { return slices.ContainsFunc(all, isNat
 
 func isNative(d raftfsm.Declaration) bool { return d.InTest() && d.Params == 1 }
 
-// declarations returns those in dir that the build of a machine's tests has.
+// declarations returns the lockstepFSM functions in dir whose files the build of a machine's tests includes.
 func (s *settings) declarations(dir string) declarations {
 	all, _ := raftfsm.Declarations(dir) // go list reports a directory that cannot be read
 
@@ -58,14 +62,14 @@ func (s *settings) declarations(dir string) declarations {
 func (s *settings) buildContext(goos, goarch string) *buildcontext.Context {
 	c := buildcontext.Default
 	c.GOOS, c.GOARCH = goos, goarch
-	c.BuildTags = append(s.tags(), raftfsm.Tag, goversion.Minor(s.goVersion)) // it may be newer than our own Go
+	c.BuildTags = append(s.tags(), raftfsm.Tag, goversion.Minor(s.goVersion)) // the user's Go may be newer
 	return &c
 }
 
-// misplaced returns a message for a function that no build calls, as "FILE:LINE: text", or "". It is only a warning if
-// the package builds without the function.
+// misplaced returns "FILE:LINE: text" if a lockstepFSM is declared, but none has the parameters that its kind of file
+// needs. Otherwise it returns "". The message is only a warning if the package builds without the function.
 func (all declarations) misplaced() string {
-	isValid := func(d raftfsm.Declaration) bool { return isNative(d) || !d.InTest() && d.Params == 0 }
+	isValid := func(d raftfsm.Declaration) bool { return isNative(d) || (!d.InTest() && d.Params == 0) }
 	if len(all) == 0 || slices.ContainsFunc(all, isValid) {
 		return ""
 	}

@@ -16,8 +16,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
 )
 
-// Compiling a server for the target can take minutes. So its first build looks for the refusal of its raft.FSM in the
-// source alone, by the same analysis. In any doubt, it leaves the decision to the build.
+// Compiling a server for wasip1 can take minutes, only to find that its raft.FSM cannot be a module. So the first build
+// of a package looks for that refusal in the source alone, by the same analysis. In any doubt, this precheck leaves the
+// decision to the build.
 //
 // The size of a module is never judged here: only the linker knows which code and embedded files it drops.
 
@@ -38,39 +39,43 @@ func precheck(ctx context.Context, dir string, o Options) (err error) {
 	}
 
 	withUncompiled(ctx, dir, false, func(u *uncompiled) {
-		if refused, ok := errors.AsType[*noModule](u.refusal(syntax, o.Flags.PreferFSM)); ok {
+		if refused, ok := errors.AsType[*fsmRefusal](u.predictRefusal(syntax, o.Flags.PreferFSM)); ok {
 			err = refused
 		}
 	})
 	return err
 }
 
-// markBuilt spares later builds of dir the precheck, since Go's build cache now has its dependencies.
+// markBuilt lets later builds of dir skip the precheck, since Go's build cache now has its dependencies.
 func markBuilt(ctx context.Context, dir string, o Options) {
 	if key := builtKey(ctx, dir, o); o.Cache.Get(key) == nil {
 		o.Cache.Put(key, []byte("built"))
 	}
 }
 
+// builtKey returns the cache key under which markBuilt records that dir has been built.
 func builtKey(ctx context.Context, dir string, o Options) string {
 	dir, _ = filepath.Abs(dir) // without a working directory, go list fails too
 	id := fmt.Sprintln(dir, settingsOf(ctx).goVersion, o.Flags.PreferFSM)
 	return fmt.Sprintf("%x.checked", sha256.Sum256([]byte(id)))
 }
 
-// undefinedName matches the error for a name that the package itself lacks, which no patch of another can fix.
+// undefinedName matches the error for a name that the package itself lacks, which no patch of a dependency can fix.
 var undefinedName = regexp.MustCompile(`^undefined: [\pL\pN_]+$`)
 
-// refusal follows loadProgram, and may also return other errors than its refusals.
-func (u *uncompiled) refusal(syntax raftfsm.Syntax, preferFSM bool) error {
-	// The tag was set for this source, but is not set for an ordinary program.
+// predictRefusal makes the decisions of loadProgram on the uncompiled source. It returns nil if it is unsure. Only an
+// *fsmRefusal is a prediction: the caller ignores other errors.
+func (u *uncompiled) predictRefusal(syntax raftfsm.Syntax, preferFSM bool) error {
+	// This source was listed with the tag lockstep, which an ordinary program is built without. If the tag selects
+	// files, the source does not show that program.
 	mayBeOrdinary := u.Root.Types.Scope().Lookup("New") != nil && !syntax.HasFunction
 	isTagged := func(p *gosource.Checked) bool { return u.settings.scanForFSM(p.Dir).HasTag }
 	if mayBeOrdinary && slices.ContainsFunc(u.Users, isTagged) {
 		return nil
 	}
 
-	// A root with cgo is not patched. Any other may get declarations from its files for the host.
+	// A root package with cgo is never patched, so a name that it lacks stays missing. In any other root package, a
+	// patch may fix the errors with declarations from the files for the host.
 	var hasErrors, lacksName bool
 	for _, e := range u.errors {
 		if u.PackageAt(e.Pos) == u.Root {
@@ -80,15 +85,16 @@ func (u *uncompiled) refusal(syntax raftfsm.Syntax, preferFSM bool) error {
 	}
 	switch {
 	case syntax.HasCgo && syntax.Type != "" && lacksName:
-		return importsC(syntax)
+		return cgoRefusal(syntax)
 	case hasErrors, mayBeOrdinary && u.staysOrdinary(preferFSM):
 		return nil
 	}
 
-	// A missing type may also hide the machine that the user's function returns.
+	// Type errors make the result unsure in two ways. A missing type may hide the machine, or the constructor that the
+	// user's lockstepFSM is. Or an error may lie in a declaration that decides the refusal.
 	m := u.fsmSource().Likeliest()
-	isUnknown := m == nil || syntax.HasFunction && m.Constructor == nil
-	if isUnknown && len(u.errors) > 0 || !isUnknown && slices.ContainsFunc(m.Decisive(), u.isIncomplete) {
+	isUnknown := m == nil || (syntax.HasFunction && m.Constructor == nil)
+	if (isUnknown && len(u.errors) > 0) || (!isUnknown && slices.ContainsFunc(m.Decisive(), u.isIncomplete)) {
 		return nil
 	}
 	return u.selectFSM(syntax)
@@ -104,7 +110,8 @@ func (u *uncompiled) isIncomplete(decl ast.Node) bool {
 	return slices.ContainsFunc(u.errors, func(e types.Error) bool { return gosource.Has(decl, e.Pos) })
 }
 
-// isInvalid reports whether the type of o mentions one that is missing. Its uses cause no further errors.
+// isInvalid reports whether the type of o mentions a type that is missing. The type checker reports no error for the
+// uses of such an object, so the errors alone would not show it.
 func isInvalid(o types.Object) bool {
 	switch o.(type) {
 	case *types.Builtin, *types.Label, *types.PkgName, nil: // these have no type

@@ -10,23 +10,28 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
 )
 
-// This file words the failure of a build whose raft.FSM cannot be a module.
+// This file words the error of a build whose raft.FSM cannot be a module. Such a machine can still be judged natively,
+// so the error usually ends with an outline: a skeleton of the lockstepFSM(t) that the user has to write.
 
-// noModule is such a failure.
-type noModule struct {
-	// reason is one sentence without its full stop, and text the whole message.
-	reason, text string
+// fsmRefusal is the error of a build whose raft.FSM cannot be a module.
+type fsmRefusal struct {
+	// reason is the cause in one sentence, without its full stop.
+	reason string
+	// text is the whole message.
+	text string
 	// lacksOutline is set if the package had no types yet, so that text does not end with the outline of lockstepFSM.
 	lacksOutline bool
-	cause        error // may be nil
+	// cause is the wrapped error. It may be nil.
+	cause error
 }
 
-func (e *noModule) Error() string { return e.text }
-func (e *noModule) Unwrap() error { return e.cause }
+func (e *fsmRefusal) Error() string { return e.text }
+func (e *fsmRefusal) Unwrap() error { return e.cause }
 
-func importsC(syntax raftfsm.Syntax) error {
+// cgoRefusal returns the refusal of a machine whose own package imports "C".
+func cgoRefusal(syntax raftfsm.Syntax) error {
 	reason := raftfsm.NeedsCgo(syntax.Type, `import "C"`)
-	return &noModule{reason: reason, text: reason + ".", lacksOutline: true}
+	return &fsmRefusal{reason: reason, text: reason + ".", lacksOutline: true}
 }
 
 // missingCode matches the errors that follow if the build leaves out the files with cgo. A typo in a package
@@ -39,7 +44,7 @@ func explainFSMFailure(syntax raftfsm.Syntax, err error) error {
 		return err
 	}
 	if syntax.HasCgo && missingCode.MatchString(err.Error()) {
-		return importsC(syntax)
+		return cgoRefusal(syntax)
 	}
 
 	var reason string
@@ -51,30 +56,31 @@ func explainFSMFailure(syntax raftfsm.Syntax, err error) error {
 	case failed.onDisk:
 		reason = raftfsm.OnDisk(syntax.Type, failed.path)
 	default:
-		return &noModule{reason: failed.path + " does not compile for wasip1", text: err.Error(), lacksOutline: true}
+		return &fsmRefusal{reason: failed.path + " does not compile for wasip1", text: err.Error(), lacksOutline: true}
 	}
-	return &noModule{reason: reason, text: reason + unusedImportAdvice, lacksOutline: true}
+	return &fsmRefusal{reason: reason, text: reason + unusedImportAdvice, lacksOutline: true}
 }
 
 const unusedImportAdvice = ". If only the server around the machine uses that library, move that code into a file " +
 	"with //go:build !wasip1."
 
-// explainFailure returns the final error of a build of dir that has failed with err.
+// explainFailure adds advice to err, the failure of a build of dir. The advice depends on whether the package has a
+// raft.FSM, and on where it declares lockstepFSM.
 func explainFailure(ctx context.Context, dir string, err error) error {
 	s := settingsOf(ctx)
 	syntax, declared := s.scanForFSM(dir), s.declarations(dir)
-	refused, isRefused := errors.AsType[*noModule](err)
+	refused, isRefused := errors.AsType[*fsmRefusal](err)
 
-	// These would fail a native build too.
+	// A broken toolchain or a missing module would fail a native build too, so the error must not recommend one.
 	lacksTools := s.goVersion == "" || errors.Is(err, errExportData) || missingModule.MatchString(err.Error()) ||
 		strings.HasPrefix(firstProblem(err), "go: ")
 
 	switch misplaced := declared.misplaced(); {
 	case lacksTools && !isRefused:
 	case declared.hasNative() && isRefused:
-		return needsModule(dir, refused.reason, err)
+		return needsModuleError(dir, refused.reason, err)
 	case declared.hasNative():
-		return needsModule(dir, firstProblem(err), err)
+		return needsModuleError(dir, firstProblem(err), err)
 	case misplaced != "" && isRefused && !declared[0].InTest(): // the refusal may be about that function
 		return errors.New(misplaced)
 	case misplaced != "" && isRefused:
@@ -87,11 +93,11 @@ func explainFailure(ctx context.Context, dir string, err error) error {
 	return fmt.Errorf("%w%s", err, otherRaftAdvice(syntax))
 }
 
-// needsModule returns the error of a command that builds dir, whose tests declare lockstepFSM.
-func needsModule(dir, reason string, cause error) error {
+// needsModuleError returns the error for a package in dir that cannot be a module, but whose tests declare lockstepFSM.
+func needsModuleError(dir, reason string, cause error) error {
 	text := fmt.Sprintf("this command needs a WebAssembly module, and the package cannot be built as one: %s.\n"+
 		"`cluster fuzz --module %s` judges its raft.FSM natively", reason, dir)
-	return &noModule{reason: reason, text: text, cause: cause}
+	return &fsmRefusal{reason: reason, text: text, cause: cause}
 }
 
 // firstProblem returns the first line of err that is no heading.

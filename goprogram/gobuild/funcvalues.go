@@ -8,24 +8,29 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// funcValue is a function that is used as a value.
+// funcValue is a function that the program uses as a value, as in `f := s.flush`. The analysis of timers (timerwalk.go)
+// takes such functions for the possible targets of an indirect call.
 type funcValue struct {
+	// signature is the type of the value.
 	signature types.Type
-	// body is nil unless the function is the user's.
+	// body is nil unless the user's code declares the function.
 	body *ast.BlockStmt
-	// isWait is set for a library's method Wait.
+	// isWait is set for a library's method Wait, which is assumed to block.
 	isWait bool
 }
 
-// mayBe reports whether f may have the type t.
-func (f funcValue) mayBe(t *types.Signature) bool {
+// mayHaveType reports whether f may have the type t.
+func (f funcValue) mayHaveType(t *types.Signature) bool {
 	own, isFunc := f.signature.(*types.Signature)
 	return isFunc && gotypes.HaveAlikeParts(own, t)
 }
 
+// funcValues returns the function literals and named functions that the user's code uses without calling them, and the
+// functions that it gets from libraries.
 func funcValues(code *gosource.Code) (values []funcValue) {
 	for e := range gosource.Nodes[ast.Expr](code.Decls()...) {
-		values = append(values, foreignResults(code, e)...)
+		values = append(values, libraryFuncResults(code, e)...)
+
 		switch parent := code.Parent(e).(type) {
 		case *ast.SelectorExpr: // the whole selector is the value
 			continue
@@ -51,8 +56,9 @@ func funcValues(code *gosource.Code) (values []funcValue) {
 	return values
 }
 
-// foreignResults returns the functions that e gets from code that is not the user's, such as a context.CancelFunc.
-func foreignResults(code *gosource.Code, e ast.Expr) (values []funcValue) {
+// libraryFuncResults returns the results of e that are functions, if e calls a function whose body is not in the user's
+// code. An example is a context.CancelFunc.
+func libraryFuncResults(code *gosource.Code, e ast.Expr) (values []funcValue) {
 	fn := code.Callee(e)
 	if fn == nil || code.FuncDecl(fn) != nil {
 		return nil

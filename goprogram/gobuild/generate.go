@@ -23,13 +23,15 @@ const (
 	clientParent = "github.com/lockstep-raft/lockstep/client/"
 	// mainDir is the directory, below the user's package, in which the overlay puts the main package.
 	mainDir = "lockstep_main"
-	// LanguageVersion begins an added file, so that it can use Go 1.27 even if the user's go.mod names an older version.
+	// LanguageVersion begins an added file, so that it can use Go 1.27 even if the user's go.mod names an older
+	// version.
 	LanguageVersion = "//go:build " + addedLanguage + "\n\n"
-	addedLanguage   = "go1.27"
+	// addedLanguage is the version of Go in which the added files are written.
+	addedLanguage = "go1.27"
 )
 
-// optionalFiles has the guest's files that support a package of the standard library, and that package. They
-// would enlarge the module of a program that does not import it.
+// optionalFiles maps a file of package guest to the standard package that it supports. The file is copied only if the
+// program imports that package, since it would enlarge the module of any other program.
 var optionalFiles = map[string]string{"guest/state/regexp.go": "regexp", "guest/state/slog_unsafe.go": "log/slog"}
 
 // overlay maps the absolute paths of files to the contents that the compiler sees in their place.
@@ -62,6 +64,7 @@ func (g *generator) generate(p *program, d *candid.Description) error {
 	dir, parent := filepath.Join(g.Root.Dir, mainDir), g.Root.ImportPath+"/"+mainDir+"/"
 	g.files[filepath.Join(dir, "main.go")] = g.mainFile(p, d, parent+"guest")
 	g.files[filepath.Join(dir, "burst.go")] = burstFile(p, parent+"guest")
+
 	if p.upgrades.HasInterfaces || len(p.upgrades.Migrations) > 0 {
 		g.addTypeLists()
 	}
@@ -80,6 +83,7 @@ func (g *generator) generate(p *program, d *candid.Description) error {
 		g.files[filepath.Join(dir, "oneofs.go")] = oneofFile(g.classifier.oneofs, parent+"guest")
 	}
 
+	// A result of type any is sent as its JSON.
 	if slices.ContainsFunc(p.methods, func(m method) bool { return returnsAny(m.fn) }) {
 		g.files[filepath.Join(dir, "json.go")] = fmt.Appendf(nil, jsonTemplate, LanguageVersion, parent+"guest")
 	}
@@ -91,7 +95,8 @@ func (g *generator) generate(p *program, d *candid.Description) error {
 	return g.addCopies(goprogram.Copied, "guest")
 }
 
-// addCopies adds the packages in the folder root of from, below the main package.
+// addCopies copies the packages in the folder root of from to below the main package, and rewrites their imports of
+// each other.
 func (g *generator) addCopies(from fs.FS, root string) error {
 	dir, parent := filepath.Join(g.Root.Dir, mainDir), g.Root.ImportPath+"/"+mainDir+"/"
 	imports := strings.NewReplacer(`"`+guestParent, `"`+parent, `"`+clientParent, `"`+parent)
@@ -109,6 +114,7 @@ func (g *generator) addCopies(from fs.FS, root string) error {
 			return nil
 		}
 
+		// A file can have only one build constraint, and LanguageVersion must be it.
 		text, err := fs.ReadFile(from, name)
 		text = bytes.TrimPrefix(text, []byte("//go:build wasip1\n\n"))
 		g.files[filepath.Join(dir, name)] = []byte(LanguageVersion + imports.Replace(string(text)))
@@ -127,10 +133,12 @@ func (g *generator) mainFile(p *program, d *candid.Description, guestPath string
 		if m.kind == update {
 			export = "canister_update_"
 		}
-		fmt.Fprintf(&exports, "\n//go:wasmexport %s%s\nfunc method%d() { guest.%s(%[3]d) }\n", export, m.name, i, m.kind)
+		fmt.Fprintf(&exports, "\n//go:wasmexport %s%s\nfunc method%d() { guest.%s(%[3]d) }\n",
+			export, m.name, i, m.kind)
 	}
+
 	return fmt.Appendf(nil, mainTemplate, LanguageVersion, g.Root.ImportPath, guestPath, guestPath+"/state",
-		g.guestSettings(p), typedSignature(p), p.constructor.Name(), p.options, methods.String(),
+		g.guestSettings(p), typedSignature(p), p.constructor.Name(), p.omitsOptions, methods.String(),
 		exports.String()+callers.source.String())
 }
 
@@ -143,7 +151,7 @@ func (g *generator) guestSettings(p *program) string {
 	set("Modules", modulePaths(g.Code))
 	set("PackageName", g.Root.Name)
 	set("Hazards", p.upgrades.Hazards)
-	set("StateConfig.Packages", ownPaths(g.Code))
+	set("StateConfig.Packages", userPackagePaths(g.Code))
 	set("StateConfig.Dropped", config.Dropped)
 	set("StateConfig.DroppedIn", config.DroppedIn)
 	set("StateConfig.Aliases", config.Aliases)
@@ -169,15 +177,17 @@ func (g *generator) guestSettings(p *program) string {
 	return splitInit(b.String())
 }
 
-func ownPaths(code *gosource.Code) (paths []string) {
+// userPackagePaths returns the import paths of the user's packages, dependencies first.
+func userPackagePaths(code *gosource.Code) (paths []string) {
 	for _, p := range code.Users {
 		paths = append(paths, p.ImportPath)
 	}
 	return paths
 }
 
-// typedSignature returns the signature of a function that takes New and the state as an any, and from New infers
-// the type of the state as S.
+// typedSignature returns the signature of the generated function typed, such as "[S, P0 any](_ func(P0) S, state any)
+// S". That function converts the state from an any to its real type S, which the compiler infers from New: the main
+// package cannot name an unexported type.
 func typedSignature(p *program) string {
 	signature := p.constructor.Signature()
 	typeParams, params, results := "S", make([]string, signature.Params().Len()), "S"
@@ -194,6 +204,7 @@ func typedSignature(p *program) string {
 	return fmt.Sprintf("[%s any](_ func(%s) %s, state any) S", typeParams, strings.Join(params, ", "), results)
 }
 
+// modulePaths returns the paths of the Go modules that provide packages to the build.
 func modulePaths(code *gosource.Code) (paths []string) {
 	for _, l := range code.All {
 		if l.Module != nil && !slices.Contains(paths, l.Module.Path) {
@@ -203,7 +214,8 @@ func modulePaths(code *gosource.Code) (paths []string) {
 	return paths
 }
 
-// jsonTemplate is a file of its own, since package json would enlarge the module of every search.
+// jsonTemplate is a separate file, so that only a program that needs encoding/json links it. It would enlarge the
+// module of every search.
 const jsonTemplate = `%spackage main
 
 import (
@@ -214,6 +226,8 @@ import (
 func init() { guest.MarshalJSON = json.Marshal }
 `
 
+// mainTemplate is the main file. The files that the build adds to the user's packages call addTypes, addMigration,
+// addFunction and watch through go:linkname (upgrade.go).
 const mainTemplate = `%spackage main
 
 import (

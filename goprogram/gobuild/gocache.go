@@ -13,6 +13,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/gitrev"
 )
 
+// This file starts go commands, and deals with Go's own build cache (GOCACHE), which may be read-only or still empty.
+// cache.go has Lockstep's cache of modules.
+
 // goFailure is the error of a go command that ran and failed.
 type goFailure struct{ error }
 
@@ -40,6 +43,7 @@ func withGoCache(ctx context.Context, work func(context.Context) error) (tempora
 	if err = work(ctx); !errors.As(err, new(goFailure)) || isGoCacheWritable(ctx) {
 		return false, err
 	}
+
 	cache, tempErr := os.MkdirTemp("", "lockstep-gocache-")
 	if tempErr != nil {
 		return false, errors.Join(err, tempErr, errors.New("set GOCACHE and TMPDIR to writable directories"))
@@ -82,8 +86,11 @@ func IsHostCacheCold(ctx context.Context, dir string) bool {
 }
 
 // staleQuery returns the arguments of a go command that compiles nothing, and prints "stale" if Go's build cache lacks
-// a package that every program needs. A small one stands for all, since the command hashes its source. It is a
-// dependency of the listed package, to which alone a -gcflags in GOFLAGS applies. A -mod=mod there is cancelled.
+// a package that every program needs.
+//
+// The command hashes the source of the packages that it lists, so a small package stands for all. Only the dependencies
+// of that package count, since a -gcflags in GOFLAGS applies to the named package alone. "-mod=" cancels a -mod=mod in
+// GOFLAGS.
 func staleQuery(flags []string) []string {
 	const format = "-f={{if and .DepOnly .Stale}}stale{{end}}"
 	return slices.Concat([]string{"list"}, flags, []string{"-mod=", "-deps", format, "internal/abi"})

@@ -15,6 +15,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
+// A build must not change the user's go.mod. This file keeps -mod=mod away from it, and finds the modules that
+// generated code cannot import without a change to it.
+
 // sumFile returns the path of the checksums that belong to a go.mod or go.work.
 func sumFile(path string) string { return strings.TrimSuffix(path, ".mod") + ".sum" }
 
@@ -43,8 +46,9 @@ func (s *settings) copyGoMod(scratch string) error {
 // activeGoMod returns the go.mod that the go commands read, or "" in a workspace.
 func (s *settings) activeGoMod() string { return cmp.Or(s.goModCopy, s.goMod) }
 
-// unlistedModules returns gosource.Code.Unlisted for the package in dir. From go 1.17 on, a go.mod lists every module
-// that provides a package. In a workspace, the go command lets a package import all modules of the build.
+// unlistedModules returns the paths of the modules that provide packages in all, but that go.mod does not require: see
+// gosource.Code.Unlisted. Only a go.mod from before go 1.17 can have such gaps. In a workspace they do not matter,
+// since the go command lets a package import all modules of the build.
 func (s *settings) unlistedModules(ctx context.Context, dir string,
 	all []*gosource.Listed) (paths []string, err error) {
 	path := s.activeGoMod()

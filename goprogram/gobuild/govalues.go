@@ -11,17 +11,18 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// An empty interface in an argument gets a JSON value. But some methods are exported for other Go code, and expect the
-// program's own types in it, as On(Event) and the Push of container/heap do. A generated call would break their
-// contract, and accuse a correct program. So the module offers them, and generated calls leave them out.
+// A parameter of type any receives what encoding/json decodes: a map, a slice, a string, a number or a bool. But some
+// methods are exported for other Go code, and expect the program's own types there ("Go values"), as On(Event) and the
+// Push of container/heap do. A generated call would break their contract, and report a bug in a correct program. So the
+// module offers these methods, but the search and the workloads do not call them.
 //
 // The source only suggests that contract. Leaving out too much would hide bugs, so the rules are narrow, and verdicts
-// name the methods. A method that they miss is called like any other, until it gets //lockstep:ignore. The values of a
-// map never count: a wrong assertion on one of those is a common bug.
+// name the methods. A method that the rules miss is called like any other, until it gets //lockstep:ignore. The values
+// of a map never count: a wrong type assertion on a map's value is a common bug.
 
 // goValueMethods returns the names of the methods that need Go values, unless they are the only updates.
 func goValueMethods(code *gosource.Code, p *program) []string {
-	return p.withheld(func(m method) bool { return isHeapPush(m.fn, p.state) || needsGoValues(code, m.fn) })
+	return p.excludedMethods(func(m method) bool { return isHeapPush(m.fn, p.state) || needsGoValues(code, m.fn) })
 }
 
 // isHeapPush reports whether fn is the Push of heap.Interface, which only package heap may call.
@@ -34,7 +35,8 @@ func isHeapPush(fn *types.Func, state types.Type) bool {
 	return !slices.ContainsFunc([]string{"Len", "Less", "Swap", "Pop"}, lacks)
 }
 
-// needsGoValues reports whether fn asserts a parameter only to types that JSON cannot make, and has no other work.
+// needsGoValues reports whether fn asserts a parameter only to types that JSON cannot produce, and is useless without
+// such a value.
 func needsGoValues(code *gosource.Code, fn *types.Func) bool {
 	params := gotypes.Params(fn)
 	for _, v := range params {
@@ -45,11 +47,12 @@ func needsGoValues(code *gosource.Code, fn *types.Func) bool {
 		u := &anyUses{Code: code, followed: map[*types.Var]bool{}}
 		u.followParam(v.Origin(), fn, false)
 
-		// An empty list is valid, so a list among other parameters may only hold options.
+		// A caller may leave a list empty, so a list beside other parameters may only hold options, and is not
+		// required.
 		isList := gotypes.Is[*types.Slice](v.Type())
 		isAlone := len(params) == 1
-		isRequired := u.insists && (isAlone || !isList)
-		isOnlyAsserted := isAlone && u.assertsGo && !u.usesOtherwise
+		isRequired := u.requiresGoType && (isAlone || !isList)
+		isOnlyAsserted := isAlone && u.assertsGoType && !u.hasOtherUse
 		if !u.expectsJSON && (isRequired || isOnlyAsserted) {
 			return true
 		}
@@ -80,20 +83,23 @@ func holdsAny(t types.Type, seen map[types.Type]bool) bool {
 // anyUses describes what the user's code does with the empty interfaces in one parameter.
 type anyUses struct {
 	*gosource.Code
+	// followed has the variables whose uses have been noted.
 	followed map[*types.Var]bool
 
-	// assertsGo is set by an assertion to a type of the program or a library, and expectsJSON by a sign that the code
-	// is ready for a value from JSON.
-	assertsGo, expectsJSON bool
-	// insists is set if, outside of any branch, such an assertion can panic or a switch selects among such types.
-	insists bool
-	// usesOtherwise is set by any use but an assertion or an error message.
-	usesOtherwise bool
+	// assertsGoType is set by an assertion to a type that the program or a library declares.
+	assertsGoType bool
+	// expectsJSON is set by a sign that the code is ready for a value from JSON, such as an assertion to string.
+	expectsJSON bool
+	// requiresGoType is set if, outside of any branch, an assertion to a declared type can panic, or a type switch
+	// selects among several declared types.
+	requiresGoType bool
+	// hasOtherUse is set by any use but an assertion or an error message.
+	hasOtherUse bool
 }
 
 // followParam notes the uses of v, a parameter of fn. inBranch says that fn is called under a condition.
 func (u *anyUses) followParam(v *types.Var, fn *types.Func, inBranch bool) {
-	u.usesOtherwise = u.usesOtherwise || u.FuncDecl(fn) == nil
+	u.hasOtherUse = u.hasOtherUse || u.FuncDecl(fn) == nil
 	u.follow(v, inBranch)
 }
 
@@ -111,10 +117,12 @@ func (u *anyUses) follow(v *types.Var, inBranch bool) {
 
 // anyUse is an expression that holds a part of the parameter.
 type anyUse struct {
-	value    ast.Expr
+	value ast.Expr
+	// inBranch is set if the expression is evaluated only under a condition.
 	inBranch bool
 }
 
+// isInBranch reports whether id lies in a branch of an if, a switch or a select.
 func (u *anyUses) isInBranch(id *ast.Ident) bool {
 	return slices.ContainsFunc(u.Enclosing(id), func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -127,9 +135,12 @@ func (u *anyUses) isInBranch(id *ast.Ident) bool {
 	})
 }
 
+// note classifies one use by the syntax around it. A case that explains the use returns, and all other uses set
+// hasOtherUse.
 func (u *anyUses) note(at anyUse) {
 	switch parent := u.Parent(at.value).(type) {
 	case *ast.ParenExpr, *ast.SelectorExpr, *ast.IndexExpr, *ast.StarExpr:
+		// A field or an element that still holds an any is followed in place of the whole.
 		part := parent.(ast.Expr)
 		element, isElement := part.(*ast.IndexExpr)
 		isKey := isElement && element.Index == at.value
@@ -145,7 +156,7 @@ func (u *anyUses) note(at anyUse) {
 		}
 		_, isChecked := u.Info.TypeOf(parent).(*types.Tuple)
 		if u.noteType(parent.Type) && !isChecked && !at.inBranch {
-			u.insists = true
+			u.requiresGoType = true
 		}
 		return
 	case *ast.RangeStmt:
@@ -163,17 +174,18 @@ func (u *anyUses) note(at anyUse) {
 			return
 		}
 	case *ast.BinaryExpr:
-		// A method may refuse nil, but one that goes on without the value has other work.
-		if test, ok := u.Parent(parent).(*ast.IfStmt); ok && u.isRefusalOfNil(parent, test) {
+		// Returning an error for nil is part of the contract. A method that compares the value and goes on is of use
+		// without a Go value.
+		if test, ok := u.Parent(parent).(*ast.IfStmt); ok && u.rejectsNil(parent, test) {
 			return
 		}
 		u.expectsJSON = u.expectsJSON || types.IsInterface(u.Info.TypeOf(at.value))
 	}
-	u.usesOtherwise = true
+	u.hasOtherUse = true
 }
 
-// isRefusalOfNil reports whether test, with the condition e, does nothing but return an error if a value is nil.
-func (u *anyUses) isRefusalOfNil(e *ast.BinaryExpr, test *ast.IfStmt) bool {
+// rejectsNil reports whether test, with the condition e, does nothing but return an error if a value is nil.
+func (u *anyUses) rejectsNil(e *ast.BinaryExpr, test *ast.IfStmt) bool {
 	if e.Op != token.EQL || !u.Info.Types[e.Y].IsNil() || len(test.Body.List) != 1 {
 		return false
 	}
@@ -195,7 +207,7 @@ func (u *anyUses) followCall(call *ast.CallExpr, at anyUse) bool {
 	fn := u.Callee(call)
 	i := slices.Index(call.Args, at.value)
 	if fn == nil || i < 0 || !u.Owns(fn.Pkg()) {
-		return slices.ContainsFunc(u.Enclosing(at.value), u.isMessage)
+		return slices.ContainsFunc(u.Enclosing(at.value), u.isErrorOrLog)
 	}
 
 	// A method expression takes its receiver as an argument.
@@ -207,8 +219,8 @@ func (u *anyUses) followCall(call *ast.CallExpr, at anyUse) bool {
 	return true
 }
 
-// isMessage reports whether n makes an error, a panic or a line of a log.
-func (u *anyUses) isMessage(n ast.Node) bool {
+// isErrorOrLog reports whether n makes an error, a panic or a line of a log.
+func (u *anyUses) isErrorOrLog(n ast.Node) bool {
 	call, ok := n.(*ast.CallExpr)
 	if !ok {
 		return false
@@ -235,11 +247,11 @@ func (u *anyUses) noteSwitch(choice *ast.TypeSwitchStmt, at anyUse) {
 
 	// A single type may be a marker among ordinary values, such as a tombstone.
 	if goTypes > 1 && !at.inBranch {
-		u.insists = true
+		u.requiresGoType = true
 	}
 }
 
-// usesValue reports whether the default clause of a type switch does more with the value than to report it.
+// usesValue reports whether the default clause of a type switch uses the value for more than an error or a log line.
 func (u *anyUses) usesValue(clause *ast.CaseClause, choice *ast.TypeSwitchStmt, value ast.Expr) (uses bool) {
 	names := []string{types.ExprString(value)}
 	if guard, ok := choice.Assign.(*ast.AssignStmt); ok {
@@ -250,13 +262,13 @@ func (u *anyUses) usesValue(clause *ast.CaseClause, choice *ast.TypeSwitchStmt, 
 		if e, ok := n.(ast.Expr); ok && slices.Contains(names, types.ExprString(e)) {
 			uses = true
 		}
-		return !uses && !u.isMessage(n)
+		return !uses && !u.isErrorOrLog(n)
 	})
 	return uses
 }
 
 // noteType notes an assertion to the type e, and reports whether the program or a library declares that type. Code that
-// asserts any other type, even an int, is meant for plain data, and it is a bug if JSON never yields that.
+// asserts any other type, even an int, is meant for plain data, and has a bug if JSON never yields that type.
 func (u *anyUses) noteType(e ast.Expr) (isGo bool) {
 	named, ok := gotypes.WithoutPointer(u.Info.TypeOf(e)).(*types.Named)
 	if ok && named.Obj().Pkg() != nil && !u.IsStandard(named.Obj().Pkg().Path()) {
@@ -264,7 +276,7 @@ func (u *anyUses) noteType(e ast.Expr) (isGo bool) {
 		isGo = !isInterface || i.NumMethods() > 0
 	}
 
-	u.assertsGo = u.assertsGo || isGo
+	u.assertsGoType = u.assertsGoType || isGo
 	u.expectsJSON = u.expectsJSON || !isGo
 	return isGo
 }

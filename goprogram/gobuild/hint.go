@@ -17,19 +17,22 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 )
 
-// maxHinted limits the constants of one hint, and the patterns of a module.
-const maxHinted = 64
+// maxHintValues limits the number of constants in one hint, and the number of regular expressions in a module's hints.
+const maxHintValues = 64
 
-// hinter collects a program's hints. Its paths must match the types that describer writes.
+// hinter collects the hints that help a search to generate arguments: for each place in a method's parameters and
+// results, the Go type, its constants, and the constants with which the code compares the value. The path of a place
+// must match the Candid types that describer writes.
 type hinter struct {
 	*gosource.Code
 	classifier *typeClassifier
-	section    hints.Section
+	// section has the hints so far.
+	section hints.Section
 	// compared has the constants with which the code compares each field or parameter.
 	compared map[types.Object]*Constants
-	// conversions has the fields and parameters that become enumerations.
+	// conversions has the fields and parameters that the code converts to an enumeration, as in Mode(r.Mode).
 	conversions infer.Conversions
-	// seen has the defined types that were entered. The interface has each of them once.
+	// seen has the types that add has entered. A defined type gets its hints once, as the interface defines it once.
 	seen map[string]bool
 }
 
@@ -39,6 +42,8 @@ func hintsSection(c *typeClassifier, p *program) string {
 		conversions: infer.FindConversions(c.Code)}
 	h.section.Params = map[string][]string{}
 	h.section.Enums = enums(c.Code)
+
+	// The comparisons must be known before add looks them up for each place.
 	for _, file := range c.Files {
 		ast.Inspect(file, h.inspect)
 	}
@@ -56,7 +61,7 @@ func hintsSection(c *typeClassifier, p *program) string {
 func (h *hinter) inspect(n ast.Node) bool {
 	switch n := n.(type) {
 	case *ast.BinaryExpr:
-		if n.Op.Precedence() == token.EQL.Precedence() {
+		if n.Op.Precedence() == token.EQL.Precedence() { // any comparison
 			h.compare(n.X, n.Y)
 			h.compare(n.Y, n.X)
 		}
@@ -75,8 +80,8 @@ func (h *hinter) inspect(n ast.Node) bool {
 	return true
 }
 
-// textTests has the functions that test a text for a constant, each with the format of a text that passes. The
-// operands of a format are the constant and a letter.
+// textTests maps a function that tests a text against a constant to the format of a text that passes. The operands of a
+// format are the constant and a letter: strings.HasPrefix(key, "user/") gives "user/a".
 var textTests = map[string]string{
 	"strings.HasPrefix": "%[1]s%[2]c", "strings.CutPrefix": "%[1]s%[2]c",
 	"strings.HasSuffix": "%[2]c%[1]s", "strings.CutSuffix": "%[2]c%[1]s",
@@ -84,7 +89,8 @@ var textTests = map[string]string{
 	"strings.EqualFold": "%[1]s",
 }
 
-// compareText notes two texts that pass a test for a constant.
+// compareText notes two texts that pass the test of variable against other, if other is a constant string. format is
+// from textTests.
 func (h *hinter) compareText(variable, other ast.Expr, format string) {
 	v := h.Info.Types[other].Value
 	if v == nil || v.Kind() != constant.String {
@@ -95,7 +101,8 @@ func (h *hinter) compareText(variable, other ast.Expr, format string) {
 	}
 }
 
-// compare notes a comparison, if it is one of a field or parameter with a constant.
+// compare notes the comparison of variable with other, if other is a constant. For path.Ext(name) == ".txt", it notes
+// names with that ending.
 func (h *hinter) compare(variable, other ast.Expr) {
 	call, isCall := h.unwrapped(variable).(*ast.CallExpr)
 	if isCall && slices.Contains([]string{"path.Ext", "path/filepath.Ext"}, h.CalleeName(call)) {
@@ -105,7 +112,7 @@ func (h *hinter) compare(variable, other ast.Expr) {
 	}
 }
 
-// unwrapped returns e without parentheses, and without the calls that leave a well-formed text as it is.
+// unwrapped returns e without parentheses, and without calls that only normalize a text, such as strings.ToLower.
 func (h *hinter) unwrapped(e ast.Expr) ast.Expr {
 	e = ast.Unparen(e)
 	call, ok := e.(*ast.CallExpr)
@@ -129,13 +136,13 @@ func (h *hinter) noteCompared(variable ast.Expr, v constant.Value) {
 		if h.compared[o] == nil {
 			h.compared[o] = new(Constants)
 		}
-		addHinted(h.compared[o], v)
+		addHintValue(h.compared[o], v)
 	}
 }
 
-// addHinted is like addValue, but keeps the smallest numbers too.
-func addHinted(c *Constants, v constant.Value) {
-	if len(c.Integers)+len(c.Strings) == maxHinted {
+// addHintValue is like addValue, but keeps the smallest numbers too.
+func addHintValue(c *Constants, v constant.Value) {
+	if len(c.Integers)+len(c.Strings) == maxHintValues {
 		return
 	}
 	if n, exact := constant.Int64Val(constant.ToInt(v)); exact {
@@ -145,8 +152,9 @@ func addHinted(c *Constants, v constant.Value) {
 	addValue(c, v)
 }
 
+// addPattern notes the constant pattern in a call of package regexp.
 func (h *hinter) addPattern(call *ast.CallExpr) {
-	if len(call.Args) == 0 || len(h.section.Patterns) == maxHinted {
+	if len(call.Args) == 0 || len(h.section.Patterns) == maxHintValues {
 		return
 	}
 	name := h.CalleeName(call)
@@ -156,12 +164,14 @@ func (h *hinter) addPattern(call *ast.CallExpr) {
 	}
 }
 
+// addMethod adds the names of m's parameters, and the hints for its parameters and results.
 func (h *hinter) addMethod(m method) {
 	for i, v := range gotypes.Params(m.fn) {
 		h.section.Params[m.name] = append(h.section.Params[m.name], codec.SnakeCase(v.Name()))
 		h.add(hints.Place{Method: m.name, Path: []string{strconv.Itoa(i)}}, v.Type(), v)
 	}
 
+	// A method that can fail returns a variant, whose case Ok has the other results: see describer.results.
 	results, fails := gotypes.Results(m.fn)
 	for i, t := range results {
 		path := []string{strconv.Itoa(i)}
@@ -180,7 +190,7 @@ func (h *hinter) add(at hints.Place, t types.Type, holder types.Object) {
 	named, isDefined := t.(*types.Named)
 	isBasic := gotypes.Is[*types.Basic](t)
 	isTime := gotypes.IsNamed(t, "time", "Time") || gotypes.IsNamed(t, "time", "Duration")
-	if isTime || h.classifier.isJSONValue(t) || isDefined && !isBasic && h.seen[t.String()] {
+	if isTime || h.classifier.isJSONValue(t) || (isDefined && !isBasic && h.seen[t.String()]) {
 		return
 	}
 	h.seen[t.String()] = true
@@ -200,14 +210,16 @@ func (h *hinter) add(at hints.Place, t types.Type, holder types.Object) {
 	if c := h.compared[holder]; isBasic && c != nil {
 		at.Compared = *c
 	}
-	whole := isBasic || gotypes.IsText(t) && !gotypes.EmbedsText(t)
-	if array, ok := t.Underlying().(*types.Array); ok && !whole {
+
+	// A basic type, or one that is sent as text, has no parts in the interface.
+	isLeaf := isBasic || (gotypes.IsText(t) && !gotypes.EmbedsText(t))
+	if array, ok := t.Underlying().(*types.Array); ok && !isLeaf {
 		at.Length = int(array.Len())
 	}
 	if !reflect.ValueOf(at.Hint).IsZero() {
 		h.section.Places = append(h.section.Places, at)
 	}
-	if !whole {
+	if !isLeaf {
 		h.addInner(at, t, holder)
 	}
 }
@@ -234,7 +246,7 @@ func (h *hinter) addInner(at hints.Place, t types.Type, holder types.Object) {
 // declared returns the values of the constants of type t.
 func (h *hinter) declared(t *types.Named) (all Constants) {
 	for _, c := range h.ConstantsOf(t) {
-		addHinted(&all, c.Val())
+		addHintValue(&all, c.Val())
 	}
 	return all
 }

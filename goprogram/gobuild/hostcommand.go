@@ -12,18 +12,22 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
-// HostCommand is a command of the user's that builds a package for the host, and is to do so with changed files. It is
-// the go command, or runs that.
+// HostCommand is a command line of the user's that builds a package for the host, such as "go test ./...". Lockstep
+// runs it with an overlay of changed files. The command is the go command, or a script that runs the go command.
 type HostCommand struct {
+	// args is the command line, beginning with the program.
 	args []string
-	// flags are those in args, and goflags is the value of GOFLAGS.
-	flags   []commandFlag
+	// flags has the flags in args that the go command reads.
+	flags []commandFlag
+	// goflags is the value of GOFLAGS.
 	goflags string
-	// own has the user's overlay.
-	own settings
-	// moduleDir is the directory of the package's module, and seenDir the command's path to it. The go command resolves
-	// no symbolic links in an overlay.
-	moduleDir, seenDir string
+	// userOverlay holds only the user's own -overlay.
+	userOverlay settings
+	// moduleDir is the directory of the package's module.
+	moduleDir string
+	// commandModuleDir is the path by which the command reaches moduleDir, which may lead through a symbolic link. The
+	// overlay must use it, since the go command resolves no links there.
+	commandModuleDir string
 }
 
 // ReadHostFile is like ReadFile, without the patches for a replica.
@@ -44,6 +48,8 @@ func NewHostCommand(ctx context.Context, moduleDir string, args []string) (*Host
 	}
 
 	h := &HostCommand{args: args, flags: commandFlags(args), goflags: env.GOFLAGS, moduleDir: moduleDir}
+
+	// A flag on the command line overrides GOFLAGS.
 	overlayFile, _ := parseFlags(splitQuoted(env.GOFLAGS)).last("overlay")
 	for _, f := range h.flags {
 		switch {
@@ -58,14 +64,15 @@ func NewHostCommand(ctx context.Context, moduleDir string, args []string) (*Host
 		}
 	}
 
-	h.seenDir = pathFrom(dir, moduleDir)
+	h.commandModuleDir = pathFrom(dir, moduleDir)
 	if overlayFile == "" {
 		return h, nil
 	}
-	return h, h.own.readOverlay(fsutil.Resolve(dir, overlayFile), dir)
+	return h, h.userOverlay.readOverlay(fsutil.Resolve(dir, overlayFile), dir)
 }
 
-// pathFrom returns dir or its ancestor if that is the directory target, and otherwise target.
+// pathFrom returns the path to the directory target as a command in dir spells it: dir or the ancestor of dir that is
+// the same directory. If there is none, it returns target.
 func pathFrom(dir, target string) string {
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if fsutil.IsSameFile(dir, target) {
@@ -75,32 +82,35 @@ func pathFrom(dir, target string) string {
 	return target
 }
 
-// seen returns the command's path to a file of the module. That of another module stays as it is.
-func (h *HostCommand) seen(path string) string {
+// commandPath returns the command's path to a file of the module. It returns the path of any other file unchanged.
+func (h *HostCommand) commandPath(path string) string {
 	if rest, ok := strings.CutPrefix(path, h.moduleDir+string(filepath.Separator)); ok {
-		return filepath.Join(h.seenDir, rest)
+		return filepath.Join(h.commandModuleDir, rest)
 	}
 	return path
 }
 
 // ReadFile returns a file of the module as the command would compile it.
-func (h *HostCommand) ReadFile(path string) ([]byte, error) { return h.own.readFile(h.seen(path)) }
+func (h *HostCommand) ReadFile(path string) ([]byte, error) {
+	return h.userOverlay.readFile(h.commandPath(path))
+}
 
-// WithOverlay returns the command with files of the module on top of the user's own overlay. It writes the file list,
-// and others with that prefix.
+// WithOverlay returns the command with an overlay that has files on top of the user's own replacements. It writes the
+// overlay to the path list, and the contents of the files to paths with that prefix.
 func (h *HostCommand) WithOverlay(ctx context.Context, files map[string][]byte, list string) (*exec.Cmd, error) {
 	changed := overlay{}
 	for path, contents := range files {
-		changed[h.seen(path)] = contents
+		changed[h.commandPath(path)] = contents
 	}
-	if err := changed.write(list, h.own.replaced); err != nil {
+	if err := changed.write(list, h.userOverlay.replaced); err != nil {
 		return nil, err
 	}
 
+	// An -overlay on the command line would override the one in GOFLAGS, so its value is replaced too.
 	args := slices.Clone(h.args)
 	for _, f := range h.flags {
 		if f.name == "overlay" {
-			args[f.last] = strings.TrimSuffix(args[f.last], f.value) + list
+			args[f.lastArg] = strings.TrimSuffix(args[f.lastArg], f.value) + list
 		}
 	}
 
@@ -112,9 +122,12 @@ func (h *HostCommand) WithOverlay(ctx context.Context, files map[string][]byte, 
 
 // commandFlag is a flag on the line of a go command.
 type commandFlag struct {
-	name, value string
-	// last is the position of its last word.
-	last int
+	// name is the flag's name without dashes.
+	name string
+	// value is "" for a flag without one.
+	value string
+	// lastArg is the index of the argument that holds the value, or of the flag itself if it has no separate value.
+	lastArg int
 }
 
 // ignoresOverlay reports whether the flag starts a tool that needs the files on disk.
@@ -128,7 +141,8 @@ func (f commandFlag) ignoresOverlay() bool {
 	return false
 }
 
-// valueFlags are the flags of go run that take a value, and those of go test whose values matter or may look like flags.
+// valueFlags are the flags that may have their value in the next argument. The list has all such flags of go run. Of go
+// test, it has the flags whose values matter here, or may look like flags.
 var valueFlags = strings.Fields(`C p asmflags buildmode compiler covermode coverpkg exec gccgoflags gcflags
 	installsuffix ldflags mod modfile overlay pgo pkgdir tags toolexec bench run skip vet`)
 
@@ -143,7 +157,7 @@ func commandFlags(args []string) (flags []commandFlag) {
 	for i := 1; i < len(args); i++ {
 		name, value, joined := strings.Cut(strings.TrimLeft(args[i], "-"), "=")
 		switch isFlag := strings.HasPrefix(args[i], "-"); {
-		case isFlag && (name == "args" || name == ""):
+		case isFlag && (name == "args" || name == ""): // the rest is for the user's program
 			return flags
 		case isFlag:
 			if !joined && slices.Contains(valueFlags, name) && i+1 < len(args) {
@@ -153,7 +167,7 @@ func commandFlags(args []string) (flags []commandFlag) {
 			flags = append(flags, commandFlag{name, value, i})
 		case subcommand == "":
 			subcommand = args[i]
-		case subcommand != "test": // only that takes flags after the packages
+		case subcommand != "test": // only go test takes flags after the packages
 			return flags
 		}
 	}

@@ -18,12 +18,14 @@ import (
 
 // Toolchain is a go command with changes to its standard library.
 type Toolchain struct {
-	// Go is its path, and Env has further variables for its environment.
-	Go  string
+	// Go is the path of the go command.
+	Go string
+	// Env has further variables for its environment, as NAME=VALUE.
 	Env []string
 }
 
-// withHostSettings returns a context whose go commands follow o, and stay valid as long as o.Scratch.
+// withHostSettings returns a context whose go commands build for the host, as o asks. Its settings stay valid as long
+// as the folder o.Scratch exists.
 func withHostSettings(ctx context.Context, dir string, o InspectOptions) (context.Context, error) {
 	s := *settingsOf(ctx) // the original may be used again, for another toolchain
 	s.forHost = true
@@ -32,7 +34,7 @@ func withHostSettings(ctx context.Context, dir string, o InspectOptions) (contex
 	s.env = slices.Clone(s.env)
 	ctx = context.WithValue(ctx, settingsKey{}, &s)
 
-	// A profile would compile all dependencies again.
+	// Profile-guided optimization would compile all dependencies again.
 	s.args = append(slices.Clone(s.args), "-pgo=off")
 
 	// The first copy of go.mod lasts only as long as withSettings.
@@ -78,11 +80,11 @@ func listWithTests(ctx context.Context, dir string) ([]*gosource.Listed, error) 
 	return all, compileLibraries(ctx, dir, all)
 }
 
-// listVariants lists those packages, and compiles none.
+// listVariants lists the packages of the test binary, and compiles none.
 //
-// The go command compiles the package again with its test files, and so each package between it and an external test.
-// It lists such a variant as "PATH [ROOT.test]". A binary has only one of the two, so the variant takes the plain path,
-// and imports need no ImportMap.
+// The go command compiles the package again with its test files, and also each package between it and an external test.
+// It lists such a variant as "PATH [ROOT.test]". A binary has either the variant or the plain package, so the variant
+// takes the plain path here, and imports need no ImportMap.
 func listVariants(ctx context.Context, dir string) (all []*gosource.Listed, err error) {
 	listed, err := list(ctx, dir, "-e", "-export=false", fmt.Sprint("-test=", !settingsOf(ctx).withoutTests))
 	if err != nil {
@@ -110,9 +112,10 @@ func listVariants(ctx context.Context, dir string) (all []*gosource.Listed, err 
 	return all, nil
 }
 
-// compileLibraries sets the Export of the packages in all that are not the user's. It also compiles those of the user's
-// that have cgo, since only its translation has types.
+// compileLibraries compiles the packages in all that are not the user's, and sets their Export. It also compiles the
+// user's packages that use cgo, and adds cgo's output to their GoFiles: only that translation can be type-checked.
 func compileLibraries(ctx context.Context, dir string, all []*gosource.Listed) error {
+	// "unsafe" keeps the list of packages from being empty, which would mean the current directory.
 	args := slices.Concat(listFlags, []string{"-e", "-compiled", "-json=CompiledGoFiles", "-deps", "unsafe"})
 	for _, l := range all {
 		if l.Error == nil && (!l.IsUsers() || len(l.CgoFiles) > 0) {
@@ -132,6 +135,8 @@ func compileLibraries(ctx context.Context, dir string, all []*gosource.Listed) e
 	for _, l := range all {
 		if c := byPath[l.ImportPath]; c != nil {
 			l.Export = c.Export
+
+			// The files that cgo has written are in Go's build cache, and have absolute paths.
 			isOriginal := func(name string) bool { return !filepath.IsAbs(name) }
 			l.GoFiles = append(l.GoFiles, slices.DeleteFunc(c.CompiledGoFiles, isOriginal)...)
 		}
@@ -149,8 +154,8 @@ func (s *source) noteTypeError(err error) {
 
 var testFunctionName = regexp.MustCompile(`^(Test|Benchmark|Example|Fuzz)`)
 
-// emptyTests removes the bodies of a file's tests. They are much of a server's source, need not compile, and would
-// show the analysis handlers and types that no replica has.
+// emptyTests removes the bodies of a file's tests. They are much of a server's source, need not compile, and would make
+// the analysis find handlers and types that no replica has.
 func emptyTests(file *ast.File) {
 	for _, decl := range file.Decls {
 		fn, ok := decl.(*ast.FuncDecl)

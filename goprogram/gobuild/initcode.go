@@ -8,9 +8,11 @@ import (
 )
 
 // The generated init functions have a statement for each variable or file of a program. A replica refuses a function
-// that is too much work for its compiler, as one for 4000 variables is. So long lists take several functions.
+// that is too much work for its compiler, such as one that registers 4000 variables. So long lists are split into
+// several functions.
 
-// maxInitStatements is far below that limit, and above what a small program needs.
+// maxInitStatements is the number of statements in one init function. It is far below a replica's limit, and above what
+// a small program needs.
 const maxInitStatements = 200
 
 // splitInit returns the body of an init function, with a further such function after every maxInitStatements. Each line
@@ -23,7 +25,8 @@ func splitInit(body string) string {
 	return strings.Join(parts, "}\n\nfunc init() {\n")
 }
 
-// assignment returns statements for splitInit that give a variable a value. A large map takes one for each entry.
+// assignment returns statements for splitInit that give a variable a value. A large map takes one statement for each
+// entry.
 func assignment(variable string, value any) string {
 	m := reflect.ValueOf(value)
 	if m.Kind() != reflect.Map || m.Len() <= maxInitStatements {

@@ -20,8 +20,8 @@ import (
 var InputVariables = []string{"GO111MODULE", "GOENV", "GOEXPERIMENT", "GOFIPS140", "GOFLAGS", "GOMODCACHE", "GOPATH",
 	"GOROOT", "GOTOOLCHAIN", "GOWASM", "GOWORK", "HOME", "XDG_CONFIG_HOME"}
 
-// EditableInputs returns the inputs of the package in dir, without the toolchain and the module cache, which rarely
-// change. The order is unspecified.
+// EditableInputs returns the files and directories that the build of the package in dir depends on, so that a caller
+// can watch them. It leaves out the toolchain and the module cache, which rarely change. The order is unspecified.
 func EditableInputs(ctx context.Context, dir string) ([]filestamp.Input, error) {
 	in := inputs{}
 	modCache, err := in.addBuild(ctx, dir, Flags{})
@@ -35,14 +35,17 @@ func EditableInputs(ctx context.Context, dir string) ([]filestamp.Input, error) 
 // and would change the build if they did.
 type inputs map[filestamp.Input]origin
 
+// origin says whether an input belongs to the program or to the Go toolchain.
 type origin int
 
 const (
+	// ofProgram marks an input of the user's packages, of their libraries or of the go command's configuration.
 	ofProgram origin = iota
+	// ofToolchain marks a file of the standard library, or a tool such as the compiler.
 	ofToolchain
 )
 
-// paths returns the program's files and directories. Those that an embed pattern searches stand for it.
+// paths returns the program's files and directories. An embed pattern is replaced by the directories that it searches.
 func (in inputs) paths() (paths []string) {
 	plain := inputs{}
 	for input, origin := range in {
@@ -73,7 +76,7 @@ func (in inputs) addBuild(ctx context.Context, dir string, f Flags) (modCache st
 				return err
 			}
 
-			// Only the analysis shows whether the package is built with this tag.
+			// Only the analysis shows whether the package is built with this tag, so the inputs of both builds count.
 			s.addTag(raftfsm.Tag)
 			if err := in.addPackages(ctx, dir); err != nil {
 				return err
@@ -109,13 +112,16 @@ func (in inputs) addAbove(dir, top, name string) {
 	}
 }
 
+// addPackages adds the directories and files of the package in dir and of its dependencies.
 func (in inputs) addPackages(ctx context.Context, dir string) error {
-	// The build reports errors. It patches a dependency that has no files for the target.
+	// With -e, go list tolerates broken packages. The build reports them, or patches a dependency that has no files for
+	// wasip1.
 	out, err := goCommand(ctx, dir, "list", "-deps", "-e",
 		"-json=Dir,Standard,GoFiles,IgnoredGoFiles,CgoFiles,SFiles,HFiles,EmbedFiles,EmbedPatterns,Module", ".")
 	if err != nil {
 		return err
 	}
+
 	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
 		var p struct {
 			Dir                                               string
@@ -191,13 +197,15 @@ func (in inputs) addConfiguration(ctx context.Context, dir string) error {
 	return in.addModuleFile(ctx, "mod", env.GOMOD, filepath.Dir(env.GOMOD))
 }
 
-// addModuleFile adds the go.work or go.mod of the directory dir, its checksums, and the go.mod of each directory that
-// it names. Even a module that provides no package takes part in the selection of versions.
+// addModuleFile adds the go.work or go.mod at path, its checksums, and the go.mod of each directory that it names. Even
+// a module that provides no package takes part in the selection of versions. kind is "work" or "mod", and relative
+// paths in the file start at dir.
 func (in inputs) addModuleFile(ctx context.Context, kind, path, dir string) error {
 	in.add(path, sumFile(path))
 	if replacement := settingsOf(ctx).replaced[path]; replacement != "" {
 		path = replacement
 	}
+
 	var file struct {
 		Use     []struct{ DiskPath string }
 		Replace []struct {
@@ -209,7 +217,7 @@ func (in inputs) addModuleFile(ctx context.Context, kind, path, dir string) erro
 	}
 
 	for _, r := range file.Replace {
-		if r.New.Version == "" {
+		if r.New.Version == "" { // the replacement is a directory
 			in.add(filepath.Join(fsutil.Resolve(dir, r.New.Path), "go.mod"))
 		}
 	}

@@ -23,17 +23,20 @@ import (
 type InspectOptions struct {
 	// Scratch is the absolute path of a folder, which must last as long as Inspection.Compiler is used.
 	Scratch string
-	// Toolchain, which may be nil, returns the toolchain to use in place of the one with these values of go env.
+	// Toolchain, which may be nil, returns the toolchain to use in place of the user's, given the user's GOROOT and
+	// GOVERSION.
 	Toolchain func(goroot, version string) (Toolchain, error)
-	// DynamicName is that of the machine that lockstepFSM has returned in an earlier run, or "".
+	// DynamicName is the type that lockstepFSM has returned in an earlier run, such as "store.fsm", or "". It selects
+	// the machine if the source does not show the type.
 	DynamicName string
-	// Module, unless it is nil, selects the machine of a module in place of that of a test. Test files are then not read.
+	// Module, unless it is nil, selects the machine of a module in place of a test's. Test files are then not read.
 	Module *ModuleFSM
 	// Discover selects the machine that a module would have, unless Module is set or a test declares lockstepFSM(t).
 	Discover bool
-	// Newer, unless it is "", is the directory of a newer version. What is local there is local here, if it exists.
+	// Newer, unless it is "", is the directory of a newer version of the package. Its //lockstep:local directives, and
+	// its ignored variables, also apply to the declarations of this version that have the same names.
 	Newer string
-	// Borrow needs Newer, and excludes Module.
+	// Borrow says whether to use the lockstepFSM of Newer. It needs Newer, and excludes Module.
 	Borrow Borrowing
 }
 
@@ -44,11 +47,12 @@ type Inspection struct {
 	Source *raftfsm.Source
 	// Package is the inspected package.
 	Package *gosource.Checked
-	// Commands has the shapes of an entry's data, or is nil if they are unknown.
+	// Commands has the forms of the commands in a log entry's data, or is nil if they are unknown.
 	Commands *command.Method
-	// Local has what may differ between replicas, as "import/path.Type.field" or "import/path.Type". Ignored has the
-	// package variables and methods that directives leave out.
-	Local   []string
+	// Local has the fields and types that may differ between replicas, as "import/path.Type.field" or
+	// "import/path.Type".
+	Local []string
+	// Ignored has the package variables and methods that directives leave out.
 	Ignored map[types.Object]bool
 	// Accepted has the directives //lockstep:accept.
 	Accepted []accept.Directive
@@ -56,16 +60,17 @@ type Inspection struct {
 	Dropped []string
 	// Compiler builds tests against the libraries that the inspection has compiled.
 	Compiler *Compiler
-	// Adapter is the file that declares the Function of a module's or a discovered machine, and otherwise nil.
+	// Adapter is the generated file that declares Creation.Function, for a module's or a discovered machine. It is nil
+	// if a test's lockstepFSM creates the machine.
 	Adapter []byte
-	// OlderHelpers names the declarations that WithOlderHelpers has preferred.
+	// OlderHelpers names the declarations of the older tests that WithOlderHelpers has preferred to the newer ones.
 	OlderHelpers []string
 
 	source *source
 }
 
-// Inspect analyzes the package in dir as go test compiles it with the tag lockstep. It compiles only libraries, and
-// those for the host, so the machine may use cgo or a disk.
+// Inspect analyzes the package in dir as go test compiles it with the tag lockstep. It compiles only the libraries, and
+// compiles them for the host, so the machine may use cgo or a disk.
 func Inspect(ctx context.Context, dir string, o InspectOptions) (found *Inspection, err error) {
 	var newer *listing
 	if o.Newer != "" {
@@ -95,8 +100,10 @@ func Inspect(ctx context.Context, dir string, o InspectOptions) (found *Inspecti
 	return found, err
 }
 
+// newInspection finds the machine in s, and reads its directives and commands. newer is the listing of o.Newer, or nil.
 func newInspection(s *source, o InspectOptions, newer *listing) (*Inspection, error) {
-	// An external test package is checked last, after the package that it tests.
+	// The root is the package that was checked last, which may be an external test. The package that it tests is the
+	// first one in the same directory.
 	s.Root = ordered.Find(s.Users, func(p *gosource.Checked) bool { return p.Dir == s.Root.Dir })
 	in := &Inspection{Source: s.fsmSource(), Package: s.Root, source: s,
 		Compiler: &Compiler{settings: s.settings, dir: s.Root.Dir}}
@@ -110,6 +117,8 @@ func newInspection(s *source, o InspectOptions, newer *listing) (*Inspection, er
 	if err := find(o); err != nil {
 		return nil, err
 	}
+
+	// An old version that creates the newer version's machine would be compared with itself.
 	if o.Borrow != NoBorrowing {
 		if err := in.checkBorrowed(newer); err != nil {
 			return nil, err
@@ -127,35 +136,38 @@ func newInspection(s *source, o InspectOptions, newer *listing) (*Inspection, er
 	in.Accepted = p.accepted
 	in.Dropped = p.dropped
 	in.Local = in.localNames(p.directives)
+
 	in.checkProperties(p)
 	if len(in.Appliers) > 0 {
 		in.Try("the format of the commands", in.findCommands)
 	}
 	if len(s.refusals) > 0 {
-		return nil, s.refusal(s.refusals...)
+		return nil, s.inspectionError(s.refusals...)
 	}
 	return in, nil
 }
 
-// findTestsMachine sets in.Creation to that of the tests' lockstepFSM.
+// findTestsMachine sets in.Creation from the lockstepFSM in the package's tests.
 func (in *Inspection) findTestsMachine(o InspectOptions) error {
-	s, own := in.source, in.Source.TestFunction()
+	s := in.source
+	own := in.Source.TestFunction()
 	if own == nil {
-		return s.refusal("no test file declares func " + raftfsm.Function + "(t testing.TB) raft.FSM")
+		return s.inspectionError("no test file declares func " + raftfsm.Function + "(t testing.TB) raft.FSM")
 	}
-	if failure := recovered(func() { in.Creation = in.Source.Created(own, o.DynamicName) }); failure != nil {
-		return s.refusal(fmt.Sprintf("%s cannot be analyzed (%v)", raftfsm.Function, failure))
+	if failure := catchPanic(func() { in.Creation = in.Source.Created(own, o.DynamicName) }); failure != nil {
+		return s.inspectionError(fmt.Sprintf("%s cannot be analyzed (%v)", raftfsm.Function, failure))
 	}
 	if in.Creation == nil {
 		s.refuse(own.Pos(), "want func %s(t testing.TB) raft.FSM. It may take a *testing.T, return the machine's "+
 			"own type or another interface, and return an error too", raftfsm.Function)
-		return s.refusal(s.refusals...)
+		return s.inspectionError(s.refusals...)
 	}
 	return nil
 }
 
-// refusal returns an error with the given lines. It begins with the first errors in the source, which may be the cause.
-func (s *source) refusal(lines ...string) error {
+// inspectionError returns an error with the given lines. It begins with the first errors in the source, which may be
+// the cause.
+func (s *source) inspectionError(lines ...string) error {
 	const shown = 3
 	var causes []string
 	for _, l := range s.All {
@@ -169,7 +181,8 @@ func (s *source) refusal(lines ...string) error {
 	return errors.New(strings.Join(append(causes[:min(shown, len(causes))], lines...), "\n"))
 }
 
-// localNames returns Inspection.Local. What is local in one type of `type fsm Store` is local in the other.
+// localNames returns Inspection.Local. With `type fsm Store`, a field that is local in one of the two types is local in
+// the other.
 func (in *Inspection) localNames(d directives) (names []string) {
 	add := func(pkg, name, member string) {
 		names = ordered.Add(names, pkg+"."+name+member)
@@ -184,8 +197,8 @@ func (in *Inspection) localNames(d directives) (names []string) {
 		add(f.Package, f.Type, "."+f.Name)
 	}
 	for _, t := range d.localTypes {
-		// The machine would be left out too, and every check would pass.
-		if m := in.Result; m != nil && (t == m.Type.Obj() || m.Base != nil && t == m.Base.Obj()) {
+		// If the machine's own type were local, no state would be compared, and every check would pass.
+		if m := in.Result; m != nil && (t == m.Type.Obj() || (m.Base != nil && t == m.Base.Obj())) {
 			in.source.refuse(t.Pos(), "//lockstep:local %s names the machine itself: name its fields, as %[1]s.FIELD",
 				t.Name())
 		}
@@ -194,7 +207,8 @@ func (in *Inspection) localNames(d directives) (names []string) {
 	return names
 }
 
-// checkProperties refuses the malformed ones. The judge finds properties by reflection, and would overlook those.
+// checkProperties refuses the machine's properties that have a wrong signature. The judge finds properties by
+// reflection, and would silently overlook them.
 func (in *Inspection) checkProperties(p *program) {
 	if in.Result == nil {
 		return
@@ -216,8 +230,11 @@ func (in *Inspection) checkProperties(p *program) {
 	}
 }
 
+// findCommands sets in.Commands. It runs under Try, which turns its panic into a warning.
 func (in *Inspection) findCommands() {
 	s := in.source
+
+	// The inference starts at the adapter's Apply. So a test's machine gets an adapter too, for the analysis only.
 	if in.Adapter == nil {
 		s.fsm = in.Appliers[0]
 		if err := s.addAdapter(); err != nil {
@@ -233,7 +250,7 @@ func (in *Inspection) findCommands() {
 // Go, assembly and embedded files, but of libraries and of Go only the versions.
 func (in *Inspection) Digest() string {
 	settings, hash := in.source.settings, sha256.New()
-	fmt.Fprintln(hash, settings.goVersion, settings.variables)
+	fmt.Fprintln(hash, settings.goVersion, settings.linkerVariables)
 
 	for _, l := range in.source.All {
 		if !l.IsUsers() {
@@ -255,12 +272,13 @@ func (in *Inspection) Digest() string {
 // Try runs an analysis that a verdict can do without, and turns its panic into a warning about the subject. The
 // analyses expect source without errors, and may meet syntax that is newer than they are.
 func (in *Inspection) Try(subject string, analyze func()) {
-	if failure := recovered(analyze); failure != nil {
+	if failure := catchPanic(analyze); failure != nil {
 		in.Warn(in.Function.Pos(), "the analysis of %s has failed (%v)", subject, failure)
 	}
 }
 
-func recovered(work func()) (failure any) {
+// catchPanic calls work, and returns the value with which it has panicked, or nil.
+func catchPanic(work func()) (failure any) {
 	defer func() { failure = recover() }()
 	work()
 	return nil
@@ -277,6 +295,7 @@ func (in *Inspection) Warnings() []string { return slices.Clone(in.source.warnin
 // Position returns the place of pos in a file of the user's. It follows the line directives of cgo's translation only.
 func (in *Inspection) Position(pos token.Pos) token.Position { return position(in.source.Code, pos) }
 
+// position implements Inspection.Position. cgo's translation of a file lies outside the package's directory.
 func position(code *gosource.Code, pos token.Pos) token.Position {
 	at := code.Fset.PositionFor(pos, false)
 	if filepath.Dir(at.Filename) != code.PackageAt(pos).Dir {

@@ -19,13 +19,16 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/internal/borrow"
 )
 
-// Borrowing says whether the lockstepFSM of a newer version takes the place of a package's test files.
+// Borrowing says whether the lockstepFSM of a newer version takes the place of a package's test files. The test of an
+// upgrade must create the machine of an old version, whose tests may have no lockstepFSM that works.
 type Borrowing int
 
-// The function may come with its own helpers, or use those with the same names in the package's tests.
 const (
+	// NoBorrowing uses the package's own test files.
 	NoBorrowing Borrowing = iota
+	// WithNewerHelpers borrows the function together with the newer version's test helpers.
 	WithNewerHelpers
+	// WithOlderHelpers borrows the function, and prefers the helpers with the same names in the package's own tests.
 	WithOlderHelpers
 )
 
@@ -34,9 +37,11 @@ var ErrNothingToBorrow = errors.New("there is no " + raftfsm.Function + " to bor
 
 // borrowed describes the files that an overlay has taken from a newer version.
 type borrowed struct {
-	// older is the package without them.
-	older        *listing
-	files        overlay
+	// older is the package as it is without the borrowed files.
+	older *listing
+	// files has the borrowed files, by their paths in the older package.
+	files overlay
+	// olderHelpers is Inspection.OlderHelpers.
 	olderHelpers []string
 }
 
@@ -55,6 +60,7 @@ func withBorrowed(ctx context.Context, dir string, newer *listing, o InspectOpti
 		return nil, err
 	}
 
+	// The overlay hides all test files of the package, and then adds the borrowed ones.
 	s := *settingsOf(ctx)
 	replaced := maps.Collect(maps.All(s.replaced))
 	for _, path := range TestFiles(older.root.Dir) {
@@ -69,20 +75,22 @@ func withBorrowed(ctx context.Context, dir string, newer *listing, o InspectOpti
 	return context.WithValue(ctx, settingsKey{}, &s), s.readOverlay(list, dir)
 }
 
-// borrowedOverlay is the name of that overlay's file.
+// borrowedOverlay is the name of the overlay's file in InspectOptions.Scratch.
 const borrowedOverlay = "borrowed.overlay"
 
+// borrowFunction cuts lockstepFSM and its helpers out of newer, as files for older.
 func borrowFunction(newer, older *listing, how Borrowing) (*borrowed, error) {
 	r := borrow.Request{Function: raftfsm.Function, OlderHelpers: how == WithOlderHelpers,
-		Newer: newer.version(older.root), Older: older.version(older.root)}
+		Newer: newer.borrowVersion(older.root), Older: older.borrowVersion(older.root)}
 
+	// The borrowed files keep the language version of the newer go.mod, if that is higher and the toolchain knows it.
 	language := version.Lang("go" + newer.root.Module.GoVersion)
 	isRaised := version.Compare(language, "go"+older.root.Module.GoVersion) > 0
 	if isRaised && version.Compare(language, older.settings.goVersion) <= 0 {
 		r.Language = language
 	}
 
-	// A file that only the tag selects is no production code.
+	// A file that only the tag lockstep selects is no production code, so its declarations may be borrowed too.
 	untagged := newer.settings.buildContext(runtime.GOOS, runtime.GOARCH)
 	untagged.BuildTags = slices.DeleteFunc(untagged.BuildTags, func(tag string) bool { return tag == raftfsm.Tag })
 	for i, f := range r.Newer.Files {
@@ -92,7 +100,7 @@ func borrowFunction(newer, older *listing, how Borrowing) (*borrowed, error) {
 	}
 
 	cut := borrow.Cut(r)
-	if len(cut.Files) == 0 || r.OlderHelpers && cut.OlderHelpers == nil {
+	if len(cut.Files) == 0 || (r.OlderHelpers && cut.OlderHelpers == nil) {
 		return nil, ErrNothingToBorrow
 	}
 	b := &borrowed{older: older, files: overlay{}, olderHelpers: cut.OlderHelpers}
@@ -100,7 +108,8 @@ func borrowFunction(newer, older *listing, how Borrowing) (*borrowed, error) {
 		b.files[filepath.Join(older.root.Dir, name)] = text
 	}
 
-	// The package's own function has failed, and its name is needed.
+	// The older package may have a lockstepFSM outside its tests, which has not worked. It loses its name to the
+	// borrowed function.
 	own := []byte("func " + raftfsm.Function + "(")
 	for _, f := range r.Older.Files {
 		if !f.IsHelper && bytes.Contains(f.Text, own) {
@@ -110,8 +119,8 @@ func borrowFunction(newer, older *listing, how Borrowing) (*borrowed, error) {
 	return b, nil
 }
 
-// version returns the files of l.root and of its tests, for a build in older.
-func (l *listing) version(older *gosource.Listed) borrow.Version {
+// borrowVersion returns the files of l.root and of its tests, with their imports mapped to the module of older.
+func (l *listing) borrowVersion(older *gosource.Listed) borrow.Version {
 	names := map[string]string{}
 	v := borrow.Version{Package: l.root.Name, Import: func(importPath string) (string, string) {
 		return cmp.Or(names[importPath], path.Base(importPath)), l.olderPath(importPath, older)
@@ -124,23 +133,25 @@ func (l *listing) version(older *gosource.Listed) borrow.Version {
 		}
 		for _, name := range slices.Concat(p.GoFiles, p.CgoFiles) {
 			text, _ := l.settings.readFile(filepath.Join(p.Dir, name)) // the compiler reports what is then missing
-			v.Files = append(v.Files, borrow.File{Name: name, Text: text, IsHelper: strings.HasSuffix(name, "_test.go")})
+			v.Files = append(v.Files,
+				borrow.File{Name: name, Text: text, IsHelper: strings.HasSuffix(name, "_test.go")})
 		}
 	}
 	return v
 }
 
-// has reports whether the overlay has a file. b may be nil.
+// has reports whether the file at path is borrowed. b may be nil.
 func (b *borrowed) has(path string) bool { return b != nil && b.files[path] != nil }
 
-// checkBorrowed returns an error if the borrowed function creates a machine of the newer version. That would be
-// compared with itself, and always pass.
+// checkBorrowed returns an error if the borrowed function creates a machine of the newer version. The newer version
+// would then be compared with itself, and always pass.
 func (in *Inspection) checkBorrowed(newer *listing) error {
 	b := in.source.settings.borrowed
 	for _, m := range in.Appliers {
 		dir := in.Source.PackageAt(m.Apply.Pos()).Dir
-		if in.Source.IsTest(m.Apply.Pos()) || newer.has(dir) && !b.older.has(dir) {
-			return in.source.refusal(fmt.Sprintf("it creates a %s, whose Apply is not the old version's", m.DynamicName()))
+		if in.Source.IsTest(m.Apply.Pos()) || (newer.hasDir(dir) && !b.older.hasDir(dir)) {
+			return in.source.inspectionError(
+				fmt.Sprintf("it creates a %s, whose Apply is not the old version's", m.DynamicName()))
 		}
 	}
 	in.OlderHelpers = b.olderHelpers

@@ -10,14 +10,16 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
 )
 
-// discoverMachine sets in.Creation and in.Adapter, which creates the machine as a module would without an argument.
+// discoverMachine finds the machine of a package whose tests declare no lockstepFSM, as the build of a module would. It
+// sets in.Creation, and in.Adapter to a file that creates the machine as a module does without an install argument.
 func (in *Inspection) discoverMachine(InspectOptions) error {
 	s := in.source
 	if len(s.typeErrors) > 0 || s.Root.Error != nil {
-		return s.refusal()
+		return s.inspectionError()
 	}
 
-	// A constructor must not silently take the place of the user's function, which may configure the machine.
+	// The user may have a lockstepFSM that this build does not see: one with the wrong parameters, or one only for
+	// wasip1. A constructor must not silently take its place, since the function may configure the machine.
 	declared := s.settings.declarations(s.Root.Dir)
 	if misplaced := declared.misplaced(); misplaced != "" {
 		return errors.New(misplaced)
@@ -39,9 +41,12 @@ func (in *Inspection) discoverMachine(InspectOptions) error {
 	return in.adapt()
 }
 
-// findAsModule is like raftfsm.Source.Find, and prefers the types and constructors that a module has too.
+// findAsModule is like raftfsm.Source.Find, but first tries only the types and constructors whose files a module would
+// have too.
 func (in *Inspection) findAsModule() (*raftfsm.Machine, *raftfsm.Refusal) {
-	in.Source.Hides = func(o types.Object) bool { return !in.source.settings.isForTarget(in.Position(o.Pos()).Filename) }
+	in.Source.Hides = func(o types.Object) bool {
+		return !in.source.settings.isForTarget(in.Position(o.Pos()).Filename)
+	}
 	m, refusal := in.Source.Find()
 	in.Source.Hides = nil
 
@@ -57,7 +62,8 @@ func (s *settings) isForTarget(path string) bool {
 	return matches
 }
 
-// GuessedSettings returns a CreationError if the adapter makes up a setting of the machine, and otherwise nil.
+// GuessedSettings returns a CreationError if the adapter passes a made-up number, flag or duration to the machine, and
+// otherwise nil.
 func (in *Inspection) GuessedSettings() error {
 	if in.Adapter == nil || !in.Result.GuessesSettings() {
 		return nil
@@ -76,9 +82,11 @@ func (in *Inspection) askForTestFunction(reason string) error {
 
 // CreationError means that only a lockstepFSM(t) can create the machine.
 type CreationError struct {
-	// Reason is a sentence without its full stop. Advice ends with the outline of the function.
-	Reason, Advice string
+	// Reason is a sentence without its full stop.
+	Reason string
+	// Advice ends with the outline of the lockstepFSM that the user has to write.
+	Advice string
 }
 
-// Error returns both.
+// Error returns the reason, and the advice on a new line.
 func (e *CreationError) Error() string { return fmt.Sprintf("%s.\n%s", e.Reason, e.Advice) }

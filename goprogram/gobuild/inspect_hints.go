@@ -8,8 +8,10 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 )
 
-// Hints returns the source's constants, patterns and samples. The hints for the fields of a command are in its form.
+// Hints returns the values from the source that help the native judge to generate log entries: constants, regular
+// expressions and samples. The hints for the fields of a command are in Commands.
 func (in *Inspection) Hints() *hints.Hints {
+	// There is no module, so the hints are loaded from the sections that a program without methods would have.
 	sections := map[string]string{
 		hints.Metadata:    hintsSection(&in.source.classifier, &program{}),
 		constantsMetadata: constantsSection(in.source.Code),

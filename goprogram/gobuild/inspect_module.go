@@ -11,10 +11,11 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// ModuleFSM is the raft.FSM of an installed module.
+// ModuleFSM is the raft.FSM of an installed module. With it, Inspect creates the same machine for the host, so that a
+// native run can follow the search of the module.
 type ModuleFSM struct {
 	*metadata.FSM
-	// Arg is the install argument, or nil.
+	// Arg is the install argument in Candid, or nil.
 	Arg []byte
 }
 
@@ -24,7 +25,7 @@ func (m *ModuleFSM) HasArguments() bool {
 	return err != nil || strings.Join(args, "") != ""
 }
 
-// findModulesMachine sets in.Creation and in.Adapter, which creates the machine as the module does.
+// findModulesMachine sets in.Creation, and in.Adapter to a file that creates the machine as the module o.Module does.
 func (in *Inspection) findModulesMachine(o InspectOptions) error {
 	s, m := in.source, o.Module
 	args, err := constantsOf(m.Arg)
@@ -32,17 +33,18 @@ func (in *Inspection) findModulesMachine(o InspectOptions) error {
 		return fmt.Errorf("the install argument cannot be passed: %w", err)
 	}
 	if len(s.typeErrors) > 0 {
-		return s.refusal()
+		return s.inspectionError()
 	}
 
+	// Build constraints may give the host other files than the module has, and so another machine.
 	s.fsm = in.Source.Named(m.Type, m.Constructor)
 	if s.fsm == nil || s.fsm.Name() != m.Type || s.fsm.Creation() != m.Creation {
-		return s.refusal("the files for this host do not create the machine as " + m.Creation)
+		return s.inspectionError("the files for this host do not create the machine as " + m.Creation)
 	}
 	return in.adapt(args...)
 }
 
-// adapt sets in.Creation and in.Adapter to those of the source's machine.
+// adapt adds the adapter of the source's machine, and sets in.Creation and in.Adapter. args are from constantsOf.
 func (in *Inspection) adapt(args ...string) error {
 	s := in.source
 	if err := s.addAdapter(args...); err != nil {
@@ -53,7 +55,8 @@ func (in *Inspection) adapt(args ...string) error {
 	return nil
 }
 
-// constantsOf converts an install argument to the arguments of raftfsm.Machine.Adapter.
+// constantsOf converts an install argument to Go constants, for raftfsm.Machine.Adapter. Each value in the argument is
+// optional, and an absent one becomes "", which keeps the default.
 func constantsOf(arg []byte) (constants []string, _ error) {
 	if len(arg) == 0 {
 		return nil, nil
@@ -76,7 +79,8 @@ func constantsOf(arg []byte) (constants []string, _ error) {
 	return constants, nil
 }
 
-// constantOf returns an untyped constant, or a list of them in braces. The compiler refuses an infinity or a NaN.
+// constantOf returns value as the Go source of an untyped constant, or of a list of constants in braces. The compiler
+// refuses an infinity or a NaN.
 func constantOf(value candid.Raw) (string, error) {
 	switch t, data := value.Encoded(); {
 	case t.Kind == candid.Text:

@@ -20,13 +20,17 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
-// This file relates an old version of a machine to the newer one, of which it reads only syntax.
+// To test an upgrade, Inspect analyzes an old version of a machine. This file relates that version to the newer one, of
+// which it reads only syntax: it maps import paths, and applies the newer //lockstep:local directives.
 
 // listing is a version of a package, as go list shows it for the host.
 type listing struct {
+	// settings are those of the go commands for this version.
 	settings *settings
-	all      []*gosource.Listed
-	root     *gosource.Listed
+	// all has the packages of the test binary, dependencies first.
+	all []*gosource.Listed
+	// root is the package itself.
+	root *gosource.Listed
 }
 
 // listVersion lists the package in dir, and compiles nothing.
@@ -58,22 +62,26 @@ func listNewer(ctx context.Context, o InspectOptions) (newer *listing, err error
 	return newer, nil
 }
 
-func (l *listing) has(dir string) bool {
+// hasDir reports whether dir is the directory of a package in l.
+func (l *listing) hasDir(dir string) bool {
 	return slices.ContainsFunc(l.all, func(p *gosource.Listed) bool { return p.Dir == dir })
 }
 
-// olderPath returns the import path that a package of the newer version l has beside older, the counterpart of l.root.
+// olderPath maps an import path of the newer version l to the older version, whose counterpart of l.root is older. It
+// returns importPath itself if the older module has no such package.
 func (l *listing) olderPath(importPath string, older *gosource.Listed) string {
 	if importPath == l.root.ImportPath+"_test" {
 		return older.ImportPath + "_test"
 	}
 
-	// With m/app/fsm and m/old/fsm, m/app/store is m/old/store. With m/v2/fsm and m/fsm, m/v2/store is m/store.
+	// The paths of the two roots lose their common ending, and the prefixes that remain are exchanged. With m/app/fsm
+	// and m/old/fsm, m/app/store is m/old/store. With m/v2/fsm and m/fsm, m/v2/store is m/store.
 	from, to := l.root.ImportPath, older.ImportPath
 	for from != to && path.Base(from) == path.Base(to) && from != l.root.Module.Path && to != older.Module.Path {
 		from, to = path.Dir(from), path.Dir(to)
 	}
 
+	// A package outside that prefix keeps its place in the module.
 	for _, prefixes := range [][2]string{{from, to}, {l.root.Module.Path, older.Module.Path}} {
 		rest, isBelow := strings.CutPrefix(importPath+"/", prefixes[0]+"/")
 		moved := path.Join(prefixes[1], rest)
@@ -84,8 +92,8 @@ func (l *listing) olderPath(importPath string, older *gosource.Listed) string {
 	return importPath
 }
 
-// addNewerLocals marks what the newer version's directives leave out of comparisons, as far as it exists. tested is the
-// counterpart of its package.
+// addNewerLocals applies the directives by which the newer version leaves state out of comparisons, as far as the older
+// version has those declarations. tested is the older counterpart of newer.root.
 func (m localMarker) addNewerLocals(newer *listing, tested *gosource.Checked) {
 	for _, l := range newer.all {
 		if !l.IsUsers() {
@@ -106,7 +114,8 @@ func (m localMarker) addNewerLocals(newer *listing, tested *gosource.Checked) {
 			if !bytes.Contains(bytes.ToLower(text), []byte("lockstep:")) {
 				continue
 			}
-			file, _ := parser.ParseFile(token.NewFileSet(), name, text, parser.ParseComments|parser.SkipObjectResolution)
+			file, _ := parser.ParseFile(token.NewFileSet(), name, text,
+				parser.ParseComments|parser.SkipObjectResolution)
 
 			for _, name := range readLocals(m.directives, own.ImportPath, file) {
 				found := m.markLocalName(own, name)
@@ -118,8 +127,9 @@ func (m localMarker) addNewerLocals(newer *listing, tested *gosource.Checked) {
 	}
 }
 
-// readLocals adds the fields that a file marks in place to d, as those of the package pkg. It returns the names in its
-// other directives //lockstep:local, and those of its ignored variables.
+// readLocals adds to d the fields that have a //lockstep:local on their own declaration in file, as fields of the
+// package pkg. It returns the names that still have to be resolved: the arguments of the other //lockstep:local
+// directives, and the variables under //lockstep:ignore.
 func readLocals(d *directives, pkg string, file *ast.File) (names []string) {
 	fields, variables := documentedFields(pkg, file), documentedValues(file)
 	for _, group := range file.Comments {
@@ -134,21 +144,22 @@ func readLocals(d *directives, pkg string, file *ast.File) (names []string) {
 			case fields[group] != nil:
 				d.local = append(d.local, fields[group]...)
 			default:
-				names = append(names, withoutRemark(strings.Fields(strings.ReplaceAll(match[2], ",", " ")))...)
+				names = append(names, withoutTrailingComment(strings.Fields(strings.ReplaceAll(match[2], ",", " ")))...)
 			}
 		}
 	}
 	return names
 }
 
-// checkIsOlder returns an error if the machine is that of the newer version, which may be nil. The external tests in a
-// copy of a package still import the original.
+// checkIsOlder returns an error if the machine's type belongs to the newer version. That happens in a copy of a
+// package, whose external tests still import the original. newer may be nil.
 func (in *Inspection) checkIsOlder(newer *listing) error {
 	if newer == nil || in.Result == nil || fsutil.IsSameFile(in.Package.Dir, newer.root.Dir) {
 		return nil
 	}
-	if own := in.Source.CheckedOf(in.Result.Type.Obj().Pkg()); own != nil && fsutil.IsSameFile(own.Dir, newer.root.Dir) {
-		return in.source.refusal(fmt.Sprintf("it creates a %s of the new version", in.Result.DynamicName()))
+	own := in.Source.CheckedOf(in.Result.Type.Obj().Pkg())
+	if own != nil && fsutil.IsSameFile(own.Dir, newer.root.Dir) {
+		return in.source.inspectionError(fmt.Sprintf("it creates a %s of the new version", in.Result.DynamicName()))
 	}
 	return nil
 }

@@ -17,7 +17,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// addJSON adds the files that let the module take calls in JSON.
+// addJSON adds the files that let the module take calls in JSON, as well as in Candid. The support for JSON values and
+// for protobuf messages is linked only if the program's signatures need it.
 func (g *generator) addJSON(p *program) {
 	guest := g.Root.ImportPath + "/" + mainDir + "/guest"
 	dir := filepath.Join(g.Root.Dir, mainDir)
@@ -40,14 +41,14 @@ func (g *generator) addJSON(p *program) {
 	}
 }
 
-// addJSONDraws gives a module without JSON the random numbers and map orders of the replicas' module, whose failures
-// it replays. Package encoding/json calls time.ParseDuration. The linker then keeps that function's map of
-// units, and making a map draws a random number.
-func (g *generator) addJSONDraws() {
-	g.files[filepath.Join(g.Root.Dir, mainDir, "jsondraws.go")] = []byte(LanguageVersion + jsonDrawsFile)
+// addRandomAlignment gives a module without JSON the same random numbers and map orders as the module with JSON, whose
+// failures on replicas it replays. Package encoding/json calls time.ParseDuration. The linker then keeps that
+// function's map of units, and creating a map consumes a random number. So this module calls the function too.
+func (g *generator) addRandomAlignment() {
+	g.files[filepath.Join(g.Root.Dir, mainDir, "jsondraws.go")] = []byte(LanguageVersion + randomAlignmentFile)
 }
 
-const jsonDrawsFile = `package main
+const randomAlignmentFile = `package main
 
 import "time"
 
@@ -112,9 +113,12 @@ func hasProtojson(code *gosource.Code) bool {
 // jsonTypes describes the types in the signatures of a program's New and methods.
 type jsonTypes struct {
 	*gosource.Code
-	seen        map[*types.Named]bool
+	// seen has the defined types that have been visited.
+	seen map[*types.Named]bool
+	// hasMessages is set if a signature may hold a protobuf message, which needs protojson.
 	hasMessages bool
-	texts       []string // that their unmarshalers are likely to accept
+	// texts has the texts that the types' unmarshalers are likely to accept.
+	texts []string
 }
 
 func jsonTypesOf(code *gosource.Code, p *program) *jsonTypes {
@@ -145,6 +149,7 @@ func jsonTypesOf(code *gosource.Code, p *program) *jsonTypes {
 	return j
 }
 
+// visit notes the unmarshalers and protobuf messages in t, and in the parts of t that JSON has.
 func (j *jsonTypes) visit(t types.Type) {
 	if named, ok := types.Unalias(t).(*types.Named); ok {
 		if j.seen[named] || gotypes.IsNamed(named, "time", "Time") {
@@ -174,8 +179,9 @@ func (j *jsonTypes) visit(t types.Type) {
 	}
 }
 
-// tagsComment returns the end of the definition of t, in the form that candid.Type.GoField reads. It lists the names in
-// json tags that one field has, and that differ from its name by more than case and underscores.
+// tagsComment returns the comment that ends the Candid definition of the struct t, or "". It maps names in json tags to
+// Candid fields, in the form that candid.Type.GoField reads. It omits a name that several fields have, and one that
+// differs from its field's name only by case and underscores.
 func tagsComment(t types.Type) string {
 	s, isStruct := t.Underlying().(*types.Struct)
 	if !isStruct {

@@ -11,6 +11,10 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/contract"
 )
 
+// Real clients send JSON, while a search generates Candid. This file describes the JSON of a program's methods for two
+// readers: tests that generate calls in JSON (package clientjson), and the check that an upgrade breaks no client
+// (package contract).
+
 func newDeriver(code *gosource.Code) *derive.Deriver {
 	texts := func(parser types.Object) (suggested, guesses []string) { return parserTexts(code, parser) }
 	return &derive.Deriver{Code: code, Texts: texts}
@@ -28,6 +32,7 @@ func jsonTable(code *gosource.Code, p *program) *clientjson.Table {
 			continue
 		}
 
+		// A call differs if JSON cannot encode some result, or gives a parameter other values than Candid does.
 		results, _ := gotypes.Results(m.fn)
 		differs := slices.ContainsFunc(results, derive.MayFailToMarshal)
 		described := new(clientjson.Method)
@@ -35,9 +40,10 @@ func jsonTable(code *gosource.Code, p *program) *clientjson.Table {
 			shape := d.Shape(v.Type())
 			described.Params = append(described.Params, shape)
 
-			// A decoder takes nil as it takes no bytes.
+			// Only JSON can send nil for a []byte. That makes no difference if the method decodes the bytes as a
+			// command.
 			isDecoded := p.commands[m.name] != nil && d.Table.Shapes[shape].Kind == clientjson.Bytes
-			differs = differs || !isDecoded && !d.Table.IsPlain(shape)
+			differs = differs || (!isDecoded && !d.Table.IsPlain(shape))
 		}
 		if differs {
 			d.Table.Methods[m.name] = described
@@ -50,7 +56,8 @@ func jsonTable(code *gosource.Code, p *program) *clientjson.Table {
 	return &d.Table
 }
 
-// newNeedsJSON reports whether a parameter of New is other than a bool, integer or string without an unmarshaler.
+// newNeedsJSON reports whether the module must decode the JSON argument of New itself. That is so unless each parameter
+// is a bool, an integer or a string without an unmarshaler, which JSON and Candid give alike.
 func newNeedsJSON(code *gosource.Code, p *program) bool {
 	d := newDeriver(code)
 	return slices.ContainsFunc(p.constructorParams(), func(v *types.Var) bool {
@@ -63,7 +70,8 @@ func newNeedsJSON(code *gosource.Code, p *program) bool {
 	})
 }
 
-// contractSection returns the contents of contract.Section.
+// contractSection returns the contents of contract.Section: the JSON that clients send and receive, and the errors that
+// they can match.
 func contractSection(code *gosource.Code, p *program) string {
 	sent, received := newDeriver(code), newDeriver(code)
 	received.Writes = true
@@ -83,6 +91,7 @@ func contractSection(code *gosource.Code, p *program) string {
 		received.Table.Methods[m.name] = describeValues(received, results)
 	}
 
+	// The table of errors lists each error type like a method with one value.
 	errorShapes := newDeriver(code)
 	errorShapes.Writes = true
 	errorShapes.Table.Methods = map[string]*clientjson.Method{}

@@ -12,8 +12,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 )
 
-// A type that Candid lacks and encoding/json serves is a JSON value in the interface (see codec.JSONField). Only the
-// smallest such part of a signature becomes one, so the rest keeps its structure for generators and its JSON for commands.
+// Candid cannot describe every Go type. A type that Candid lacks, but that encoding/json can convert, is sent as a
+// "JSON value": a record with the JSON as its text (see codec.JSONField). Only the smallest such part of a signature
+// becomes a JSON value. The rest keeps its structure for the generators of arguments, and its JSON for commands.
 
 // typeClassifier decides how a message carries a Go type: as a Candid value, as a JSON value, or not at all.
 type typeClassifier struct {
@@ -22,45 +23,53 @@ type typeClassifier struct {
 	oneofs []*types.Named
 }
 
-// carrier says which types a message can carry.
-type carrier uint8
+// encodingMode says which encodings a message may use for a type.
+type encodingMode uint8
 
 const (
-	inCandid   carrier = iota // those of package codec's table
-	asArgument                // also those that json.Unmarshal takes
-	asResult                  // also those that json.Marshal takes
+	// candidOnly allows only the types that package codec encodes in Candid.
+	candidOnly encodingMode = iota
+	// argumentJSON also allows the types that json.Unmarshal can decode.
+	argumentJSON
+	// resultJSON also allows the types that json.Marshal can encode.
+	resultJSON
 )
 
-// obstacleOf returns why no message can call m, or "".
-func (c *typeClassifier) obstacleOf(m method) string {
+// whyUncallable returns why no message can call m, or "".
+func (c *typeClassifier) whyUncallable(m method) string {
 	if m.fn.Signature().TypeParams() != nil {
 		return "it has type parameters"
 	}
 
-	// A getter that the user has not asked for is compared between twins, so it must have plain values. A raft.FSM
-	// relies on indexes that only Raft keeps in order, and on its own snapshots: leaveOut refuses it.
-	in, out := asArgument, asResult
-	if m.isGuessed || appliesLog(m.fn) {
-		in, out = inCandid, inCandid
+	// Two kinds of method may not fall back on JSON. The replies of an inferred getter are compared between twins, so
+	// they must be plain values. And an Apply(*raft.Log) must not become an ordinary update: it relies on indexes that
+	// only Raft keeps in order, and on its own snapshots. describer.leaveOut refuses it.
+	in, out := argumentJSON, resultJSON
+	if m.isInferredGetter || appliesLog(m.fn) {
+		in, out = candidOnly, candidOnly
 	}
-	if why := c.paramsObstacle(gotypes.Params(m.fn), in); why != "" || returnsAny(m.fn) && !appliesLog(m.fn) {
+
+	// A result of type any is sent as JSON, and so needs no check.
+	why := c.whyParamsUnsupported(gotypes.Params(m.fn), in)
+	if why != "" || (returnsAny(m.fn) && !appliesLog(m.fn)) {
 		return why
 	}
 
 	results, _ := gotypes.Results(m.fn)
 	for _, t := range results {
-		how := out
+		mode := out
 		if c.isHandle(t) {
-			how = inCandid
+			mode = candidOnly
 		}
-		if why := c.obstacle(t, how); why != "" {
+		if why := c.whyUnsupported(t, mode); why != "" {
 			return why
 		}
 	}
 	return ""
 }
 
-// isHandle reports whether a result is there for its methods, as a transaction or an io.Reader is. JSON would drop it.
+// isHandle reports whether a result of type t is useful only for its methods, as a transaction or an io.Reader is. Its
+// JSON would have none of its data.
 func (c *typeClassifier) isHandle(t types.Type) bool {
 	t = gotypes.WithoutPointer(t)
 	if named, ok := t.(*types.Named); ok && types.IsInterface(t) {
@@ -73,100 +82,109 @@ func (c *typeClassifier) isHandle(t types.Type) bool {
 // holdsOnlyHandles reports whether some of the user's types implement i, and JSON has the data of none of them.
 func (c *typeClassifier) holdsOnlyHandles(i *types.Interface) bool {
 	implementers := c.Implementers(i)
-	hasData := func(n *types.TypeName) bool { return !c.isHandle(n.Type()) && c.obstacle(n.Type(), asResult) == "" }
+	hasData := func(n *types.TypeName) bool {
+		return !c.isHandle(n.Type()) && c.whyUnsupported(n.Type(), resultJSON) == ""
+	}
 	return len(implementers) > 0 && !slices.ContainsFunc(implementers, hasData)
 }
 
-func (c *typeClassifier) paramsObstacle(params []*types.Var, how carrier) string {
+// whyParamsUnsupported returns why a message cannot carry one of params, or "".
+func (c *typeClassifier) whyParamsUnsupported(params []*types.Var, mode encodingMode) string {
 	for _, v := range params {
-		if why := c.obstacle(v.Type(), how); why != "" {
+		if why := c.whyUnsupported(v.Type(), mode); why != "" {
 			return why
 		}
 	}
 	return ""
 }
 
-// obstacle returns why a message cannot carry t, or "".
-func (c *typeClassifier) obstacle(t types.Type, how carrier) string {
-	return (&obstacleFinder{Code: c.Code, classifier: c, how: how}).find(t)
+// whyUnsupported returns why a message cannot carry t, or "".
+func (c *typeClassifier) whyUnsupported(t types.Type, mode encodingMode) string {
+	return (&supportChecker{Code: c.Code, classifier: c, mode: mode}).check(t)
 }
 
-type obstacleFinder struct {
+// supportChecker walks a type for whyUnsupported. Its methods return why a message cannot carry a type, or "".
+type supportChecker struct {
 	*gosource.Code
 	classifier *typeClassifier
-	how        carrier
-	seen       []types.Type
+	mode       encodingMode
+	// seen has the types that have been entered. They count as supported, so that a recursive type ends the walk.
+	seen []types.Type
 }
 
-func (o *obstacleFinder) find(t types.Type) string {
+func (c *supportChecker) check(t types.Type) string {
 	t = types.Unalias(t)
-	hasHook := o.how == asArgument && gotypes.Unmarshaler(t) != nil || o.how == asResult && gotypes.HasMarshaler(t)
-	if hasHook || isScalar(t) || slices.ContainsFunc(o.seen, func(u types.Type) bool { return types.Identical(t, u) }) {
+	hasHook := (c.mode == argumentJSON && gotypes.Unmarshaler(t) != nil) ||
+		(c.mode == resultJSON && gotypes.HasMarshaler(t))
+	if hasHook || isScalar(t) || slices.ContainsFunc(c.seen, func(u types.Type) bool { return types.Identical(t, u) }) {
 		return ""
 	}
-	o.seen = append(o.seen, t)
+	c.seen = append(c.seen, t)
 
 	switch u := t.Underlying().(type) {
-	case *types.Chan:
+	case *types.Chan: // it has a method Elem too, but is never supported
 	case *types.Map:
+		// The keys of a JSON object are texts, so a key cannot be a JSON value itself.
 		isTextKey := gotypes.Hook(u.Key(), "UnmarshalText") != nil || gotypes.Hook(u.Key(), "MarshalText") != nil
-		if o.how != inCandid && !isTextKey && o.classifier.obstacle(u.Key(), inCandid) != "" {
-			return o.cannotCarry(t, "")
+		if c.mode != candidOnly && !isTextKey && c.classifier.whyUnsupported(u.Key(), candidOnly) != "" {
+			return c.cannotCarry(t, "")
 		}
-		return o.first(u.Key(), u.Elem())
+		return c.checkAll(u.Key(), u.Elem())
 	case interface{ Elem() types.Type }:
-		return o.find(u.Elem())
+		return c.check(u.Elem())
 	case *types.Struct:
-		return o.inStruct(t, u)
+		return c.checkStruct(t, u)
 	case *types.Interface:
-		if cases := o.classifier.oneofCases(t); cases != nil {
+		if cases := c.classifier.oneofCases(t); cases != nil {
 			var wrappers []types.Type
 			for _, wrapper := range cases {
 				wrappers = append(wrappers, wrapper)
 			}
-			return o.first(wrappers...)
+			return c.checkAll(wrappers...)
 		}
-		if o.how == asResult || o.how == asArgument && u.NumMethods() == 0 {
+
+		// json.Marshal encodes the value in any interface, but json.Unmarshal can fill only an empty interface.
+		if c.mode == resultJSON || (c.mode == argumentJSON && u.NumMethods() == 0) {
 			return ""
 		}
 	}
-	return o.cannotCarry(t, "")
+	return c.cannotCarry(t, "")
 }
 
-func (o *obstacleFinder) first(list ...types.Type) string {
+func (c *supportChecker) checkAll(list ...types.Type) string {
 	for _, t := range list {
-		if why := o.find(t); why != "" {
+		if why := c.check(t); why != "" {
 			return why
 		}
 	}
 	return ""
 }
 
-func (o *obstacleFinder) inStruct(t types.Type, s *types.Struct) string {
+func (c *supportChecker) checkStruct(t types.Type, s *types.Struct) string {
 	switch clash := clashingFields(s); {
 	case gotypes.IsMessage(t) && hasOpaqueFields(s):
-		return o.cannotCarry(t, ", which was generated with protobuf's opaque API")
-	case clash != "" && o.how == inCandid:
-		return o.cannotCarry(t, ", whose fields "+clash+" would get the same name")
-	case !isOpaque(t) || o.how == asResult:
-	case o.IsEditable(s.Field(0)):
-		return o.cannotCarry(t, ", which has no exported field, and no method that converts it to JSON or text")
+		return c.cannotCarry(t, ", which was generated with protobuf's opaque API")
+	case clash != "" && c.mode == candidOnly:
+		return c.cannotCarry(t, ", whose fields "+clash+" would get the same name")
+	case !isOpaque(t) || c.mode == resultJSON:
+	case c.IsEditable(s.Field(0)):
+		return c.cannotCarry(t, ", which has no exported field, and no method that converts it to JSON or text")
 	default:
-		return o.cannotCarry(t, "")
+		return c.cannotCarry(t, "")
 	}
 
 	var fields []types.Type
 	for _, f := range gotypes.SentFields(s) {
 		// A struct such as a mutex has nothing to decode, and its zero value is ready for use.
-		if o.how == inCandid || !isOpaque(f.Type()) {
+		if c.mode == candidOnly || !isOpaque(f.Type()) {
 			fields = append(fields, f.Type())
 		}
 	}
-	return o.first(fields...)
+	return c.checkAll(fields...)
 }
 
-func (o *obstacleFinder) cannotCarry(t types.Type, clause string) string {
-	name := o.TypeName(t)
+func (c *supportChecker) cannotCarry(t types.Type, clause string) string {
+	name := c.TypeName(t)
 	if name == "any" || name == "interface{}" {
 		name = "the type any"
 	}
@@ -176,7 +194,7 @@ func (o *obstacleFinder) cannotCarry(t types.Type, clause string) string {
 // isScalar reports whether Candid has t as a number, a bool, a text or a time.
 func isScalar(t types.Type) bool {
 	basic, isBasic := t.Underlying().(*types.Basic)
-	return isBasic && basicTypes[basic.Kind()] != "" || gotypes.IsText(t) && !gotypes.EmbedsText(t)
+	return (isBasic && basicTypes[basic.Kind()] != "") || (gotypes.IsText(t) && !gotypes.EmbedsText(t))
 }
 
 // isOpaque reports whether t is a struct that has all its data in unexported fields.
@@ -213,7 +231,7 @@ func (c *typeClassifier) isJSONValue(t types.Type) bool {
 
 	fields, isStruct := t.Underlying().(*types.Struct)
 	switch {
-	case c.obstacle(t, inCandid) == "":
+	case c.whyUnsupported(t, candidOnly) == "":
 		return false
 	case types.IsInterface(t), isStruct && clashingFields(fields) != "":
 		return true

@@ -27,7 +27,7 @@ func newLinker(s *source) *linker {
 // linkFlags returns the flags of go build. -ldflags replaces those of GOFLAGS, of which it keeps only -X.
 // -checklinkname=0 admits the references of package guest to the runtime, and of the main package to libraries.
 func linkFlags(s *settings) []string {
-	ldflags := append([]string{"-ldflags=-buildid=", "-checklinkname=0"}, s.variables...)
+	ldflags := append([]string{"-ldflags=-buildid=", "-checklinkname=0"}, s.linkerVariables...)
 	return []string{"-buildmode=c-shared", strings.Join(ldflags, " ")}
 }
 
@@ -60,8 +60,8 @@ func (l *linker) link(ctx context.Context, files overlay, scratch string) ([]byt
 	return withProgramName(wasm), nil
 }
 
-// write writes the file for the flag -overlay at path, and the contents beside it. base has the user's own
-// replacements, which o overrides.
+// write writes the file for the flag -overlay at path, and the contents beside it. base maps further paths to
+// replacements that exist on disk, such as the user's own. o overrides base.
 func (o overlay) write(path string, base map[string]string) error {
 	replace := map[string]string{}
 	for name, contents := range o {

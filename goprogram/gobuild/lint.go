@@ -11,14 +11,15 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/internal/effects"
 )
 
-// unavailable lists the functions of the standard library that do not work in a replica as they do in `go test`. A
-// pattern matches types.Func.FullName.
-var unavailable = []struct {
+// unsupportedFuncs lists the functions of the standard library that do not work in a replica as they do in `go test`. A
+// pattern matches types.Func.FullName. why has the cause, and after a colon the remedy.
+var unsupportedFuncs = []struct {
 	pattern *regexp.Regexp
 	why     string
 }{
-	{regexp.MustCompile(`^(os\.(Open|Create|Read(File|Dir|link)|WriteFile|Mkdir|Remove|Rename|L?[Ss]tat|Truncate|DirFS|Ch)|` +
-		`io/ioutil\.(Read(File|Dir)|WriteFile|Temp)|path/filepath\.(Walk|Glob))`),
+	{regexp.MustCompile(
+		`^(os\.(Open|Create|Read(File|Dir|link)|WriteFile|Mkdir|Remove|Rename|L?[Ss]tat|Truncate|DirFS|Ch)|` +
+			`io/ioutil\.(Read(File|Dir)|WriteFile|Temp)|path/filepath\.(Walk|Glob))`),
 		"a replica has no files: keep the data in the state, or embed it"},
 	{regexp.MustCompile(`^(net\.(Dial|Listen|Lookup)|\(\*net\.Dialer\)|crypto/tls\.(Dial|Listen)|database/sql\.Open|` +
 		`(net/http|\(\*net/http\.(Client|Server)\))\.(Get|Head|Post|Do|Listen|Serve$))`),
@@ -59,7 +60,7 @@ func (l *linter) lint(p *program, nodes []ast.Node) {
 			case *ast.Ident:
 				l.lintUse(p, n)
 			case *ast.FuncDecl:
-				if fn := l.Info.Defs[n.Name]; p.discards(fn) && n.Body != nil {
+				if fn := l.Info.Defs[n.Name]; p.isReadOnly(fn) && n.Body != nil {
 					l.lintQuery(n, fn.(*types.Func))
 				}
 			}
@@ -78,9 +79,9 @@ func (s *source) lintedCode(p *program) (code []ast.Node) {
 	return code
 }
 
-// isUnavailable reports whether fn works differently in a replica.
-func isUnavailable(fn *types.Func) bool {
-	for _, u := range unavailable {
+// isUnsupportedFunc reports whether fn works differently in a replica.
+func isUnsupportedFunc(fn *types.Func) bool {
+	for _, u := range unsupportedFuncs {
 		if u.pattern.MatchString(fn.FullName()) {
 			return true
 		}
@@ -88,38 +89,44 @@ func isUnavailable(fn *types.Func) bool {
 	return false
 }
 
+// lintUse warns if id names one of the unsupportedFuncs, or time.LoadLocation in a program without time zones.
 func (l *linter) lintUse(p *program, id *ast.Ident) {
 	fn := l.FuncOf(id)
 	if fn == nil || l.Owns(fn.Pkg()) {
 		return
 	}
+
+	// A raft.FSM gets only the cause, since the remedies would make the replicas behind its own Raft diverge. It gets
+	// no warning about timers, which twins judge.
 	name := fn.FullName()
-	for _, u := range unavailable {
+	for _, u := range unsupportedFuncs {
 		switch cause, _, _ := strings.Cut(u.why, ":"); {
 		case !u.pattern.MatchString(name):
 		case slices.Contains(timerStarters, name) && p.accepts(timerFinding(l.Code, id)):
 		case !l.isFSM:
 			l.warn(id.Pos(), "%s: %s", name, u.why)
-		case fn.Pkg().Path() != "time": // twins judge timers. The remedies would make replicas behind Raft diverge
+		case fn.Pkg().Path() != "time":
 			l.warn(id.Pos(), "%s: in a test, %s", name, cause)
 		}
 	}
+
 	if name == "time.LoadLocation" && !l.IsStandard("time/tzdata") {
 		l.warn(id.Pos(), `%s: a replica has no time zones: import _ "time/tzdata"`, name)
 	}
 }
 
-// discards reports whether fn is a query or property, whose changes are discarded.
-func (p *program) discards(fn types.Object) bool {
+// isReadOnly reports whether fn is a query or property, whose changes are discarded.
+func (p *program) isReadOnly(fn types.Object) bool {
 	return slices.ContainsFunc(p.methods, func(m method) bool { return m.fn.Origin() == fn && m.kind != update })
 }
 
-// lintQuery warns where a query itself writes data of its receiver. It errs towards silence: a helper that a query calls
-// usually fills a cache, whose loss is harmless.
+// lintQuery warns where a query itself writes data of its receiver. It ignores writes in called functions: a helper
+// that a query calls usually fills a cache, whose loss is harmless.
 func (l *linter) lintQuery(decl *ast.FuncDecl, fn *types.Func) {
 	for _, site := range l.effects.Whole().Sites(effects.Changes, decl) {
 		if site.Answer == effects.Yes && site.IsThroughReceiver() && !site.InCall {
-			l.warn(site.Pos, "%s changes the state, but a replica discards the changes of queries and properties", fn.Name())
+			l.warn(site.Pos, "%s changes the state, but a replica discards the changes of queries and properties",
+				fn.Name())
 		}
 	}
 }

@@ -25,6 +25,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
+// This file loads a package. `go list -export` compiles it and its dependencies. The user's packages are then parsed
+// and type-checked from source, and all others are imported from the compiler's export data.
+
 // listFlags make go list compile packages, and describe each as a gosource.Listed.
 var listFlags = []string{"-export", "-json=ImportPath,Name,Dir,Export,BuildID,GoFiles,CgoFiles,SFiles," +
 	"EmbedFiles,Imports,Standard,Module,Error"}
@@ -63,7 +66,8 @@ var (
 	buildFlags = append([]string{"-trimpath"}, hostFlags...)
 )
 
-// goCommand runs the go command in dir, for the platform of the settings, and returns its output.
+// goCommand runs the go command in dir, for wasip1 or for the host as the settings in ctx say, and returns its output.
+// It adds advice to the errors that it recognizes.
 func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, error) {
 	s := settingsOf(ctx)
 	newCommand, flags, platform := newTargetCommand, buildFlags, "GOOS=wasip1 GOARCH=wasm"
@@ -89,7 +93,8 @@ func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, e
 		text += "\nset GOMODCACHE to a writable directory, or use a vendor directory"
 		fallthrough
 	case text != "":
-		// A database that is only imported gets patched, but not while a module is missing.
+		// A missing module comes first. It also keeps a database from being patched, so the advice about databases
+		// would mislead.
 		if missingModule.MatchString(text) {
 			text += moduleAdvice
 		} else if !s.forHost && blamesDiskStore(text) {
@@ -100,11 +105,13 @@ func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, e
 	return nil, fmt.Errorf("go %s: %w", verb, err)
 }
 
-// load compiles the package in dir, and reads the user's part of it.
+// load compiles the package in dir with its dependencies, and type-checks the user's packages from source. For the
+// host, it compiles only the libraries.
 func load(ctx context.Context, dir string) (*source, error) {
 	if !hasGoFiles(dir) {
 		return nil, errors.New("it is a directory without Go files: want a Go package, or a .wasm or .wat file")
 	}
+
 	listAll := listPatched
 	if settingsOf(ctx).forHost {
 		listAll = listWithTests
@@ -121,6 +128,8 @@ func load(ctx context.Context, dir string) (*source, error) {
 	}
 	s.warnings = slices.Concat(s.settings.warnings, s.settings.patches.warnings)
 	s.warnOfToolchain()
+
+	// go list prints the named package last.
 	if len(s.All) == 0 || !s.All[len(s.All)-1].IsUsers() {
 		return nil, errors.New("it is in no Go module of yours: run `go mod init NAME` there")
 	}
@@ -130,7 +139,7 @@ func load(ctx context.Context, dir string) (*source, error) {
 	if s.Unlisted, err = s.settings.unlistedModules(ctx, dir, s.All); err != nil {
 		return nil, err
 	}
-	return s, s.check()
+	return s, s.typeCheck()
 }
 
 func hasGoFiles(dir string) bool {
@@ -138,10 +147,12 @@ func hasGoFiles(dir string) bool {
 	return len(files) > 0
 }
 
-// list compiles the package in dir with the patches so far, and returns it after its dependencies.
+// list compiles the package in dir with the patches so far, and returns all packages of the build, dependencies first.
+// flags are further flags for go list.
 func list(ctx context.Context, dir string, flags ...string) (all []*gosource.Listed, err error) {
 	run := func(overlayFlags ...string) error {
-		out, err := goCommand(ctx, dir, "list", slices.Concat(listFlags, flags, overlayFlags, []string{"-deps", "."})...)
+		out, err := goCommand(ctx, dir, "list",
+			slices.Concat(listFlags, flags, overlayFlags, []string{"-deps", "."})...)
 		if err == nil {
 			all, err = decodeListed(out)
 		}
@@ -174,15 +185,16 @@ func decodeListed(out []byte) (all []*gosource.Listed, err error) {
 	return all, nil
 }
 
+// globEscaper escapes a directory's name for filepath.Glob.
 var globEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
 
-// check type-checks the user's packages, against the compiler's export data for all others.
-func (s *source) check() error {
+// typeCheck type-checks the user's packages, against the compiler's export data for all others.
+func (s *source) typeCheck() error {
 	exports := map[string]string{}
 	for _, l := range s.All {
 		exports[l.ImportPath] = l.Export
 	}
-	imported := &packages{own: map[string]*types.Package{},
+	imported := &packageImporter{checked: map[string]*types.Package{},
 		compiled: importer.ForCompiler(s.Fset, "gc", func(path string) (io.ReadCloser, error) {
 			return os.Open(exports[path])
 		})}
@@ -217,21 +229,24 @@ func (s *source) check() error {
 		if err = cmp.Or(imported.failure, err); err != nil {
 			return fmt.Errorf("it compiles, but its types cannot be read: %w", err)
 		}
-		imported.own[l.ImportPath] = s.Root.Types
+		imported.checked[l.ImportPath] = s.Root.Types
 	}
 	return nil
 }
 
-// packages is a types.Importer that prefers packages that were checked from source.
-type packages struct {
-	own      map[string]*types.Package
+// packageImporter is a types.Importer that prefers packages that were checked from source.
+type packageImporter struct {
+	// checked has the packages that were checked from source, by import path.
+	checked map[string]*types.Package
+	// compiled reads the export data of all other packages.
 	compiled types.Importer
-	// failure is an errExportData, or nil. The type checker keeps only the text of an importer's error.
+	// failure wraps errExportData, or is nil. It is recorded here because the type checker keeps only the text of an
+	// importer's error.
 	failure error
 }
 
-func (p *packages) Import(path string) (_ *types.Package, err error) {
-	if own := p.own[path]; own != nil {
+func (p *packageImporter) Import(path string) (_ *types.Package, err error) {
+	if own := p.checked[path]; own != nil {
 		return own, nil
 	}
 

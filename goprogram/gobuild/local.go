@@ -13,6 +13,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
+// //lockstep:local marks state that may differ between replicas, such as a cache, so that comparisons leave it out. The
+// directive stands at a field, or names what it marks.
+
 // documentedFields maps the comments above and behind the fields of a file's structs to those fields. pkg is the import
 // path of the file's package.
 func documentedFields(pkg string, file *ast.File) map[*ast.CommentGroup][]metadata.Field {
@@ -41,7 +44,7 @@ func documentedFields(pkg string, file *ast.File) map[*ast.CommentGroup][]metada
 	return fields
 }
 
-// fieldNames returns the names that f declares. An embedded field has that of its type.
+// fieldNames returns the names that f declares. An embedded field has the name of its type.
 func fieldNames(f *ast.Field) (names []string) {
 	for _, id := range f.Names {
 		names = append(names, id.Name)
@@ -53,10 +56,12 @@ func fieldNames(f *ast.Field) (names []string) {
 	return []string{name[strings.LastIndexAny(name, "*.")+1:]}
 }
 
-// readLocalNames reads a //lockstep:local that names what it marks, and so leaves other files unchanged.
+// readLocalNames reads a //lockstep:local that names its targets, such as "Store.cache". That form can mark
+// declarations in files that the user does not want to change.
 func (r *directiveReader) readLocalNames(d *directives, pos token.Pos, names []string) {
 	if len(names) == 0 {
-		r.refuse(pos, "//lockstep:local must stand directly above or behind a field of a struct, or name it as TYPE.FIELD")
+		r.refuse(pos,
+			"//lockstep:local must stand directly above or behind a field of a struct, or name it as TYPE.FIELD")
 	}
 
 	for _, name := range names {
@@ -75,7 +80,7 @@ type localMarker struct {
 	directives *directives
 }
 
-// markLocalName marks what a name in a directive of the package own stands for, and reports whether that exists.
+// markLocalName marks the declaration that name means in a directive of the package own, and reports whether it exists.
 func (m localMarker) markLocalName(own *gosource.Checked, name string) bool {
 	found := m.markLocal(own.Types, name)
 
@@ -83,6 +88,8 @@ func (m localMarker) markLocalName(own *gosource.Checked, name string) bool {
 	if tested := testedBy(m.Code, own); !found && tested != nil {
 		found = m.markLocal(tested.Types, name)
 	}
+
+	// Otherwise the name may begin with a package, as in "lru.Cache.hits".
 	if qualifier, rest, _ := strings.Cut(name, "."); !found {
 		for _, pkg := range packagesNamed(m.Code, qualifier) {
 			found = m.markLocal(pkg, rest) || found
@@ -98,7 +105,8 @@ func testedBy(code *gosource.Code, p *gosource.Checked) *gosource.Checked {
 	})
 }
 
-// markLocal marks a type, a field, a method or a variable of pkg, and reports whether it exists.
+// markLocal marks a declaration of pkg, and reports whether it exists. name is TYPE, TYPE.FIELD, TYPE.METHOD or
+// VARIABLE.
 func (m localMarker) markLocal(pkg *types.Package, name string) bool {
 	name, member, hasMember := strings.Cut(name, ".")
 	switch o := pkg.Scope().Lookup(name).(type) {
@@ -122,8 +130,8 @@ func (m localMarker) markLocal(pkg *types.Package, name string) bool {
 	return false
 }
 
-// markLocalType marks all values of a defined type, and reports whether it can. A module excuses only fields, so there
-// it marks those of a struct.
+// markLocalType marks all values of a defined type, and reports whether it can. The comparison of modules can leave out
+// only fields, so for a module it marks all fields of a struct, and no other type.
 func (m localMarker) markLocalType(t types.Type) bool {
 	named, isDefined := types.Unalias(t).(*types.Named)
 	switch {
@@ -140,7 +148,7 @@ func (m localMarker) markLocalType(t types.Type) bool {
 	return gotypes.IsStruct(t)
 }
 
-// packagesNamed returns the packages of the build that have a name.
+// packagesNamed returns the packages of the build with the given name.
 func packagesNamed(code *gosource.Code, name string) (packages []*types.Package) {
 	for _, l := range code.All {
 		if l.Name != name {
@@ -153,7 +161,7 @@ func packagesNamed(code *gosource.Code, name string) (packages []*types.Package)
 	return packages
 }
 
-// fieldNamed returns the field of a defined struct that has a name, if any.
+// fieldNamed returns a list with the named field of the defined struct t, or nil if there is no such field.
 func fieldNamed(t types.Type, name string) []metadata.Field {
 	named, isDefined := types.Unalias(t).(*types.Named)
 	var all []string

@@ -10,7 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// libraryFile returns the file of the main package that lists the watched variables of libraries.
+// libraryFile returns the file of the main package that registers the package variables of libraries with package
+// guest. An upgrade watches them, since it would lose their changes. They may be unexported, so the file reaches each
+// through go:linkname, and reads it through a mirror of its type.
 func (g *generator) libraryFile(p *program, guestPath string) []byte {
 	m := &mirrors{Code: g.Code}
 	guest := m.imports.of(guestPath)
@@ -32,11 +34,14 @@ func (g *generator) libraryFile(p *program, guestPath string) []byte {
 		&m.declarations, splitInit(list.String()))
 }
 
-// mirrors declares types with the layouts of libraries' types, which the main package cannot name.
+// mirrors declares mirror types. A mirror has the memory layout of a library's type that the main package cannot name.
 type mirrors struct {
 	*gosource.Code
-	imports      imports
-	named        []types.Type
+	// imports has the imports of the generated file.
+	imports imports
+	// named has the defined types that have a mirror. The mirror of the type at index i is named "mirror" and i.
+	named []types.Type
+	// declarations has the Go source of those mirrors.
 	declarations strings.Builder
 }
 
@@ -47,7 +52,8 @@ func (m *mirrors) of(t types.Type) string {
 		return m.structureOf(t.Underlying())
 	}
 
-	// Package state knows some types of the standard library, and the state may share their values.
+	// A type of the standard library stands for itself where it can be named. Package state treats some of those types
+	// specially, and the program's state may share their values.
 	path, name := named.Obj().Pkg().Path(), named.Obj().Name()
 	switch {
 	case m.IsStandard(path) && named.Obj().Exported() && named.TypeArgs() == nil && m.CanImport(path):
@@ -56,6 +62,7 @@ func (m *mirrors) of(t types.Type) string {
 		return "*" + m.of(named.TypeArgs().At(0))
 	}
 
+	// The type is recorded before its structure is written, since it may contain itself.
 	i := slices.IndexFunc(m.named, func(other types.Type) bool { return types.Identical(t, other) })
 	if i < 0 {
 		i = len(m.named)
@@ -66,6 +73,8 @@ func (m *mirrors) of(t types.Type) string {
 	return fmt.Sprint("mirror", i)
 }
 
+// structureOf returns a type literal with the layout of the underlying type t. All functions have one layout, and so do
+// all interfaces with methods.
 func (m *mirrors) structureOf(t types.Type) string {
 	switch t := t.(type) {
 	case *types.Basic:
@@ -82,7 +91,7 @@ func (m *mirrors) structureOf(t types.Type) string {
 	case *types.Chan:
 		return "chan (" + m.of(t.Elem()) + ")"
 	case *types.Map:
-		if gotypes.IsNamed(t.Key(), "reflect", "Type") { // a cache of what reflection reports, which fills again
+		if gotypes.IsNamed(t.Key(), "reflect", "Type") { // a cache that fills again, so its entries are hidden
 			return "struct{ _ *byte }"
 		}
 		return "map[" + m.of(t.Key()) + "]" + m.of(t.Elem())

@@ -19,15 +19,20 @@ import (
 type Package struct {
 	Fset *token.FileSet
 	Info *types.Info
-	// Own has the user's packages in the build, dependencies first. Root is the last of them, and declares New.
-	Own  []OwnPackage
+	// Own has the user's packages in the build, dependencies first.
+	Own []OwnPackage
+	// Root is the last of Own. It declares New.
 	Root OwnPackage
-	// ModulePath and ModuleDir describe the module of Root.
-	ModulePath, ModuleDir string
+	// ModulePath is the path of the Go module of Root.
+	ModulePath string
+	// ModuleDir is the directory of that module.
+	ModuleDir string
 
-	// New returns the State, a pointer. Options is set if it is called without its variadic parameter.
-	New     *types.Func
-	State   types.Type
+	// New is the constructor of the state.
+	New *types.Func
+	// State is the first result of New, a pointer.
+	State types.Type
+	// Options is set if New is called without its final variadic parameter.
 	Options bool
 	// Methods has the updates, queries and properties, by their names in the module.
 	Methods map[string]*types.Func
@@ -35,11 +40,14 @@ type Package struct {
 	Oneofs []*types.Named
 	// Candid is the text of the module's interface.
 	Candid string
-	// Snapshot and Restore are the program's own. Both are nil unless both exist, with fitting signatures.
-	Snapshot, Restore *types.Func
+	// Snapshot is the state's own method that saves it. It is nil unless both Snapshot and Restore exist, with fitting
+	// signatures.
+	Snapshot *types.Func
+	// Restore is the state's own method that loads it. It is nil if Snapshot is.
+	Restore *types.Func
 	// Local has the fields that may differ between replicas.
 	Local []metadata.Field
-	// FSM is the machine that is the program, or nil. New and the updates then exist only in the module.
+	// FSM is the machine that is the program, or nil. If it is set, New and the updates exist only in the module.
 	FSM *raftfsm.Machine
 
 	source *source
@@ -50,7 +58,7 @@ type OwnPackage struct {
 	Dir   string
 	Types *types.Package
 	Files []*ast.File
-	// InModule is set if it belongs to the module of Package.Root.
+	// InModule is set if the package belongs to the Go module of Package.Root.
 	InModule bool
 }
 
@@ -69,6 +77,8 @@ func Open(ctx context.Context, dir string, flags Flags, use func(context.Context
 			if p != nil {
 				did = newDescriber(s).describe(p) // it also finds the options of New, and the cases of oneofs
 			}
+
+			// Open is meant for a package that has been built, so a refusal is reported as a change of its source.
 			if len(s.refusals) > 0 {
 				return errors.New("the package has changed: " + s.refusals[0])
 			}
@@ -80,7 +90,7 @@ func Open(ctx context.Context, dir string, flags Flags, use func(context.Context
 
 func newPackage(s *source, p *program, did string) *Package {
 	pkg := &Package{Fset: s.Fset, Info: s.Info, ModulePath: s.Root.Module.Path, ModuleDir: s.Root.Module.Dir,
-		New: p.constructor, State: p.state, Options: p.options, Methods: map[string]*types.Func{},
+		New: p.constructor, State: p.state, Options: p.omitsOptions, Methods: map[string]*types.Func{},
 		Oneofs: s.classifier.oneofs, Candid: did, Snapshot: p.pair.snapshot, Restore: p.pair.restore, Local: p.local,
 		FSM: s.fsm, source: s}
 	for _, m := range p.methods {
@@ -125,8 +135,8 @@ func (p *Package) CompileTest(ctx context.Context, b TestBuild) error {
 // Compiler returns the compiler for the tests of the package.
 func (p *Package) Compiler() *Compiler { return &Compiler{settings: p.source.settings} }
 
-// PatchedCompiler is like Compiler, but builds with the edits of package stdlib. If those do not fit the user's Go, or
-// cannot be stored, it returns the usual compiler and false.
+// PatchedCompiler is like Compiler, but builds with the edits of package stdlib. If the edits do not fit the user's Go,
+// or cannot be stored, it returns the usual compiler and false.
 func (p *Package) PatchedCompiler(ctx context.Context) (_ *Compiler, isPatched bool) {
 	env, err := readToolchain(ctx, p.Root.Dir)
 	if err != nil {

@@ -25,12 +25,13 @@ import (
 
 // patches are the changes to the dependencies of one build.
 type patches struct {
+	// files has the patched files, and the go.mod or go.work with the replace directives for copied modules.
 	files overlay
-	// copied maps the path of a file in the copy of a module to that of its original.
+	// copied maps the path of a file in the copy of a module to the path of its original.
 	copied map[string]string
 	// dirs maps the import path of a package to the directory of its copy.
 	dirs map[string]string
-	// warnings list what was replaced.
+	// warnings has one text for each patched package, which lists the declarations that were replaced.
 	warnings []string
 	// cgo has the import paths of the patched packages that use cgo on the host.
 	cgo []string
@@ -45,7 +46,7 @@ func listPatched(ctx context.Context, dir string) ([]*gosource.Listed, error) {
 		return all, failure
 	}
 
-	// A package's errors show only once its imports compile.
+	// A package's errors show only once its imports compile, so each pass patches one more layer of packages.
 	p := &patcher{settings: s, dir: dir, patched: map[string]bool{}}
 	for {
 		var err error
@@ -63,6 +64,7 @@ func listPatched(ctx context.Context, dir string) ([]*gosource.Listed, error) {
 		}
 	}
 
+	// This last go list runs without -e, so it reports the errors that no patch has fixed.
 	if len(p.patched) == 0 {
 		return nil, failure
 	}
@@ -75,15 +77,17 @@ func listPatched(ctx context.Context, dir string) ([]*gosource.Listed, error) {
 
 // isBeyondPatching reports whether a package that does not compile is the user's to fix, or could not be found.
 func (p *patcher) isBeyondPatching(l *gosource.Listed) bool {
-	return l.Dir == "" || !l.Standard && (l.Module == nil || l.Module.Main && !p.patchesOwn)
+	return l.Dir == "" || (!l.Standard && (l.Module == nil || (l.Module.Main && !p.patchesMainModule)))
 }
 
 // patcher patches the dependencies of the package in dir.
 type patcher struct {
 	*settings
-	dir     string
-	all     []*gosource.Listed
-	patched map[string]bool // by import path
+	dir string
+	// all has the packages of the build for wasip1, with their errors, as of the latest pass.
+	all []*gosource.Listed
+	// patched has the import paths of the packages that have been patched.
+	patched map[string]bool
 }
 
 func (p *patcher) find(path string) *gosource.Listed {
@@ -94,9 +98,9 @@ func (p *patcher) find(path string) *gosource.Listed {
 func (p *patcher) broken() (broken []*gosource.Listed) {
 	failed := map[string]bool{}
 	for _, l := range p.all { // imports come first
-		follows := slices.ContainsFunc(l.Imports, func(path string) bool { return failed[path] })
-		failed[l.ImportPath] = follows || l.Error != nil
-		if l.Error != nil && !follows {
+		importFailed := slices.ContainsFunc(l.Imports, func(path string) bool { return failed[path] })
+		failed[l.ImportPath] = importFailed || l.Error != nil
+		if l.Error != nil && !importFailed {
 			broken = append(broken, l)
 		}
 	}
@@ -113,6 +117,7 @@ func (p *patcher) patch(ctx context.Context, l *gosource.Listed) error {
 	}
 	p.patched[l.ImportPath] = true
 
+	// The declarations that wasip1 lacks come from the files that only the host compiles.
 	hostBuild, err := p.listForHost(ctx, l.ImportPath)
 	if err != nil {
 		return err
@@ -188,13 +193,13 @@ func (p *patcher) readFiles(dir string, names []string) (files map[string][]byte
 	return files, nil
 }
 
-// importerFor returns an importer of the packages that l imports and of the standard ones in the build. So a patch adds
-// no package to the program, and no cycle.
-func (p *patcher) importerFor(l *gosource.Listed) *packages {
-	return &packages{own: map[string]*types.Package{"unsafe": types.Unsafe},
+// importerFor returns an importer of the packages that l imports and of the standard packages in the build. So a patch
+// adds no package to the program, and no cycle.
+func (p *patcher) importerFor(l *gosource.Listed) *packageImporter {
+	return &packageImporter{checked: map[string]*types.Package{"unsafe": types.Unsafe},
 		compiled: importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
 			other := p.find(path)
-			if other == nil || !other.Standard && !slices.Contains(l.Imports, path) {
+			if other == nil || (!other.Standard && !slices.Contains(l.Imports, path)) {
 				return nil, os.ErrNotExist
 			}
 			return os.Open(other.Export)
@@ -204,8 +209,12 @@ func (p *patcher) importerFor(l *gosource.Listed) *packages {
 // unpatchable is the failure of a build with a package that compiles for the host, and cannot be patched.
 type unpatchable struct {
 	error
-	path            string
-	usesCgo, onDisk bool
+	// path is the package's import path.
+	path string
+	// usesCgo is set if the package uses cgo on the host.
+	usesCgo bool
+	// onDisk is set if the package belongs to a database on disk.
+	onDisk bool
 }
 
 // explain returns the error of a build in which l could not be patched for the given reason.
@@ -220,7 +229,8 @@ func (p *patcher) explain(ctx context.Context, l *gosource.Listed, reason error)
 		return fmt.Errorf("go list for GOOS=wasip1 GOARCH=wasm failed:\n%s", strings.TrimSpace(l.Error.Err))
 	}
 
-	// The last importer of a package is the closest to the user's.
+	// The error shows a chain of imports from the user's package to l. Importers come later in p.all, so the last
+	// importer of a package is the closest to the user's.
 	chain := []string{l.ImportPath}
 	for len(chain) < len(p.all) && chain[0] != p.all[len(p.all)-1].ImportPath {
 		for _, other := range slices.Backward(p.all) {
@@ -247,7 +257,7 @@ func (p *patcher) explain(ctx context.Context, l *gosource.Listed, reason error)
 		return err
 	}
 
-	// The name of the user's package shows no database.
+	// isDiskStore goes by the import path, which says nothing about the user's own package.
 	return unpatchable{error: err, path: l.ImportPath, usesCgo: usesCgo, onDisk: !isOwn && isDiskStore(l.ImportPath)}
 }
 

@@ -13,15 +13,20 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/internal/stub"
 )
 
-// registering lists the standard packages whose initialization changes the behavior of others.
-var registering = strings.Fields(`crypto/md5 crypto/sha1 crypto/sha256 crypto/sha3 crypto/sha512 expvar
+// A patched package does not run the files that only the host has, and so loses their imports. This file refuses the
+// patch if the initialization of such an import could have had an effect, as when a driver registers itself.
+
+// selfRegistering lists the standard packages whose initialization changes the behavior of others.
+var selfRegistering = strings.Fields(`crypto/md5 crypto/sha1 crypto/sha256 crypto/sha3 crypto/sha512 expvar
 	image/gif image/jpeg image/png net/http/pprof time/tzdata`)
 
 // omittedImports checks the packages that a patched package imports only on the host.
 type omittedImports struct {
 	*patcher
-	host map[string]*gosource.Listed // the host's build, by import path
-	// safe has the packages that are initialized before the patched one on wasip1 too, or have been checked.
+	// host has the packages of the patched package's build for the host, by import path.
+	host map[string]*gosource.Listed
+	// safe has the import paths that need no check: packages that are initialized before the patched one on wasip1 too,
+	// and packages that have been checked.
 	safe map[string]bool
 }
 
@@ -32,6 +37,8 @@ func (p *patcher) checkHostImports(l *gosource.Listed, host []*gosource.Listed, 
 	for _, other := range host {
 		o.host[other.ImportPath] = other
 	}
+
+	// All direct and indirect imports of l on wasip1 are safe.
 	for _, other := range slices.Backward(p.all) { // importers come first
 		if o.safe[other.ImportPath] {
 			for _, path := range other.Imports {
@@ -74,7 +81,7 @@ func (o omittedImports) check(path string) error {
 		}
 	case o.find(path) != nil: // the patched copy keeps such an import
 		return nil
-	case slices.Contains(registering, path):
+	case slices.Contains(selfRegistering, path):
 		return fmt.Errorf("imports %s, which registers itself at initialization", path)
 	}
 

@@ -30,13 +30,16 @@ func (p *patcher) writableDir(ctx context.Context, host *gosource.Listed) (strin
 	return p.patches.dirs[host.ImportPath], nil
 }
 
-// copyModule replaces m with a copy of those of its packages that the build uses.
+// copyModule replaces m with a copy that exists only in the overlay. The copy has the packages of m that the build
+// uses.
 func (p *patcher) copyModule(ctx context.Context, m *gosource.ListedModule) error {
 	env, err := readGoEnv(ctx, p.dir)
 	if err != nil {
 		return err
 	}
-	relative := "./" + gosource.CopiesDir + "/" + m.Path + "-copy" // the ending keeps the copies of nested modules apart
+
+	// The ending keeps the copies of nested modules apart.
+	relative := "./" + gosource.CopiesDir + "/" + m.Path + "-copy"
 	root := filepath.Join(filepath.Dir(env.root()), relative)
 	p.patches.copied[filepath.Join(root, "go.mod")] = m.GoMod
 
@@ -53,7 +56,8 @@ func (p *patcher) copyModule(ctx context.Context, m *gosource.ListedModule) erro
 		// The assembler runs in the package's directory, which the copy lacks. Most packages that have assembly for
 		// wasip1 have only an empty file, which compilers before Go 1.12 needed for go:linkname.
 		for _, name := range l.SFiles {
-			if text, err := os.ReadFile(filepath.Join(l.Dir, name)); err != nil || bytes.Contains(text, []byte("TEXT")) {
+			text, err := os.ReadFile(filepath.Join(l.Dir, name))
+			if err != nil || bytes.Contains(text, []byte("TEXT")) {
 				return cmp.Or(err, fmt.Errorf("%s has assembly, so it needs `go mod vendor`", l.ImportPath))
 			}
 		}
@@ -61,8 +65,8 @@ func (p *patcher) copyModule(ctx context.Context, m *gosource.ListedModule) erro
 	return p.addReplace(ctx, env, m.Path+"@"+m.Version+"="+relative)
 }
 
-// addReplace adds a replace directive to the overlay's go.work, or else to its go.mod. One that names a version takes
-// precedence over the user's own.
+// addReplace adds a replace directive to the overlay's go.work, or else to its go.mod. A directive that names a version
+// takes precedence over the user's own.
 func (p *patcher) addReplace(ctx context.Context, env goEnv, directive string) error {
 	kind, path := "work", env.GOWORK
 	if path == "" {
@@ -73,12 +77,14 @@ func (p *patcher) addReplace(ctx context.Context, env goEnv, directive string) e
 		return err
 	}
 
+	// The go command edits a copy of the file as the overlay has it, which may hold earlier directives of this build.
 	return withScratch("lockstep-patch-", func(scratch string) error {
 		file := filepath.Join(scratch, "go."+kind)
 		if err := os.WriteFile(file, text, 0o600); err != nil {
 			return err
 		}
-		p.patches.files[path], err = newGoCommand(ctx, p.dir, kind, "edit", "-print", "-replace="+directive, file).Output()
+		edit := newGoCommand(ctx, p.dir, kind, "edit", "-print", "-replace="+directive, file)
+		p.patches.files[path], err = edit.Output()
 		return err
 	})
 }

@@ -11,10 +11,13 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// everyDirective is a //lockstep:every above the method fn.
+// everyDirective is a //lockstep:every, which asks the cluster to call an update periodically.
 type everyDirective struct {
-	pos    token.Pos
-	fn     types.Object
+	// pos is the position of the comment.
+	pos token.Pos
+	// fn is the method below the comment.
+	fn types.Object
+	// period is the time between two calls. It is at least metadata.MinPeriod.
 	period time.Duration
 }
 
@@ -36,7 +39,8 @@ func (r *directiveReader) readEvery(d *directives, pos token.Pos, objects []type
 	}
 }
 
-// findPeriods sets p.periods. p.methods must have only the methods that a message can call.
+// findPeriods checks that each //lockstep:every stands above an update without arguments, and sets p.periods. It must
+// run after describe has removed the methods that no message can call.
 func (f *programFinder) findPeriods(p *program) {
 	p.periods = metadata.Periods{}
 	for _, e := range p.every {

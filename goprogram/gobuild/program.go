@@ -15,30 +15,44 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// program is what the package offers to a cluster.
+// program is the part of a package that a cluster runs: the constructor of the state, and the methods that messages
+// call. findProgram creates it, and the later steps of source.analyze add their results.
 type program struct {
 	directives
-	constructor   *types.Func // New
-	state         types.Type  // its first result
-	methods       []method
-	hasJSONValues bool              // in its interface
-	upgrades      *upgrade.Findings // set by analyze
-	leftOut       []string          // the Go names of the methods that no message can call
-	periods       metadata.Periods  // set by analyze
-	commands      command.Methods
-	names         metadata.Names
-	pair          snapshotPair
-	options       bool // New's last parameter is variadic, and no message can carry it
+	// constructor is New, or the adapter's constructor for a raft.FSM.
+	constructor *types.Func
+	// state is the type of the state, a pointer to a defined type.
+	state types.Type
+	// methods has the updates, queries and properties, sorted by name. describe removes those that no message can call.
+	methods []method
+	// hasJSONValues is set if the interface has a JSON value (jsonvalue.go).
+	hasJSONValues bool
+	// upgrades has the results of package upgrade. analyze sets it last.
+	upgrades *upgrade.Findings
+	// leftOut has the Go names of the methods that no message can call.
+	leftOut []string
+	// periods has the period of each method under //lockstep:every.
+	periods metadata.Periods
+	// commands has the commands that each method decodes from its arguments.
+	commands command.Methods
+	// names maps the names in the Candid interface to Go names.
+	names metadata.Names
+	// pair has the state's own Snapshot and Restore. It is zero for a raft.FSM.
+	pair snapshotPair
+	// omitsOptions is set if New is called without its final variadic parameter, which Candid cannot carry.
+	omitsOptions bool
 }
 
+// method is an update, a query or a property of a program.
 type method struct {
-	fn   *types.Func
-	name string // in the module
+	fn *types.Func
+	// name is the name in the module, such as "add_item" for AddItem.
+	name string
 	kind kind
-	// receiver is the expression in the main package whose method it is, or "" for the state.
+	// receiver is the Go expression on which the main package calls the method, or "" for the state.
 	receiver string
-	// isGuessed is set for the getter of a raft.FSM, which the user has not asked for.
-	isGuessed bool
+	// isInferredGetter is set for a getter of a raft.FSM that is a query without a //lockstep:query.
+	isInferredGetter bool
 }
 
 // value returns the method value, as an expression of the variable state.
@@ -87,10 +101,12 @@ func (f *programFinder) findOrdinaryProgram() *program {
 			"name. If it is a module that imports ic0 itself, build it and pass the .wasm file")
 		return nil
 	}
+
 	p := &program{directives: f.reader.readDirectives()}
 	if p.constructor, _ = f.Root.Types.Scope().Lookup("New").(*types.Func); p.constructor == nil {
-		f.refuse(clause, "package %s needs func New() *T, which returns the state; T's exported methods are the calls. "+
-			"Or give the directory of a package with a raft.FSM", f.Root.Name)
+		f.refuse(clause,
+			"package %s needs func New() *T, which returns the state; T's exported methods are the calls. "+
+				"Or give the directory of a package with a raft.FSM", f.Root.Name)
 		return nil
 	}
 	results, _ := gotypes.Results(p.constructor)
@@ -99,6 +115,7 @@ func (f *programFinder) findOrdinaryProgram() *program {
 			"no type parameters")
 		return nil
 	}
+
 	p.state = results[0]
 	p.pair = findPair(p.state)
 	f.findMethods(p)
@@ -106,7 +123,7 @@ func (f *programFinder) findOrdinaryProgram() *program {
 	return p
 }
 
-// finishProgram completes a program that has its methods.
+// finishProgram does the last steps for both kinds of program, once p has its state and its methods.
 func (f *programFinder) finishProgram(p *program) {
 	slices.SortFunc(p.methods, func(a, b method) int { return cmp.Compare(a.name, b.name) })
 	f.checkStrayProperties(p)
@@ -118,26 +135,27 @@ func (p *program) stateType() *types.TypeName {
 	return gotypes.WithoutPointer(p.state).(*types.Named).Obj()
 }
 
-// withheld returns the names of the methods that generated calls are to leave out, which are the unfit ones. If no
-// update remains but the pair's, it returns none: generated calls would otherwise have nothing to call.
-func (p *program) withheld(isUnfit func(method) bool) (names []string) {
-	others := false
+// excludedMethods returns the names of the methods for which isUnfit holds, so that generated calls can leave them out.
+// It returns nil if that would leave no update besides the state's own Snapshot and Restore: generated calls would then
+// have nothing to call.
+func (p *program) excludedMethods(isUnfit func(method) bool) (names []string) {
+	hasOtherUpdate := false
 	for _, m := range p.methods {
 		if isUnfit(m) {
 			names = append(names, m.name)
-		} else if m.kind == update && !p.pair.has(m) {
-			others = true
+		} else if m.kind == update && !p.pair.contains(m) {
+			hasOtherUpdate = true
 		}
 	}
-	if !others {
+	if !hasOtherUpdate {
 		return nil
 	}
 	return names
 }
 
-// marshaler matches the methods by which encoding packages convert a value. They are not calls. It goes by the
+// marshalerName matches the methods by which encoding packages convert a value. They are not calls. It goes by the
 // name alone, so such a method is left out even if the user has meant it for clients.
-var marshaler = regexp.MustCompile(`^((Marshal|Unmarshal)(Binary|Text|JSON)|Append(Binary|Text)|Gob(En|De)code)$`)
+var marshalerName = regexp.MustCompile(`^((Marshal|Unmarshal)(Binary|Text|JSON)|Append(Binary|Text)|Gob(En|De)code)$`)
 
 func (f *programFinder) findMethods(p *program) {
 	for _, m := range f.exportedMethods(p, p.state) {
@@ -148,14 +166,15 @@ func (f *programFinder) findMethods(p *program) {
 	}
 }
 
-// exportedMethods returns those of t. It omits those that are promoted from a library's type: an embedded sync.Mutex
-// must not offer Lock to clients.
+// exportedMethods returns the exported methods of t that may be calls, each with its kind. It omits ignored methods,
+// marshalers, and a Snapshot or Restore on streams. It also omits methods that are promoted from a library's type or a
+// protobuf message: an embedded sync.Mutex must not offer Lock to clients.
 func (f *programFinder) exportedMethods(p *program, t types.Type) (methods []method) {
 	for selection := range types.NewMethodSet(t).Methods() {
 		fn := selection.Obj().(*types.Func)
 		receiver := gotypes.WithoutPointer(fn.Signature().Recv().Type())
 		fromLibrary := len(selection.Index()) > 1 && (!f.Owns(fn.Pkg()) || gotypes.IsMessage(receiver))
-		if fromLibrary || p.ignored[fn.Origin()] || marshaler.MatchString(fn.Name()) || p.pair.streams(fn) {
+		if fromLibrary || p.ignored[fn.Origin()] || marshalerName.MatchString(fn.Name()) || p.pair.usesStream(fn) {
 			continue
 		}
 		if !fn.Exported() {
@@ -167,7 +186,8 @@ func (f *programFinder) exportedMethods(p *program, t types.Type) (methods []met
 
 		m := method{fn: fn, name: codec.SnakeCase(fn.Name()), kind: update}
 		if name := metadata.PropertyName(fn.Name()); name != "" {
-			m.name, m.kind = name, property
+			m.name = name
+			m.kind = property
 			f.checkProperty(fn)
 		} else if p.queries[fn.Origin()] {
 			m.kind = query
@@ -177,20 +197,23 @@ func (f *programFinder) exportedMethods(p *program, t types.Type) (methods []met
 	return methods
 }
 
-// addMethod adds m to the program, unless its name is taken.
+// addMethod adds m to the program, unless its name is taken. Two different methods with one name are refused, unless m
+// is only an inferred getter.
 func (f *programFinder) addMethod(p *program, m method) {
 	switch i := slices.IndexFunc(p.methods, func(other method) bool { return other.name == m.name }); {
 	case i < 0:
 		p.methods = append(p.methods, m)
-	case !m.isGuessed && p.methods[i].fn != m.fn:
-		f.refuse(m.fn.Pos(), "%s and %s would both be called %s: rename one", p.methods[i].fn.Name(), m.fn.Name(), m.name)
+	case !m.isInferredGetter && p.methods[i].fn != m.fn:
+		f.refuse(m.fn.Pos(), "%s and %s would both be called %s: rename one",
+			p.methods[i].fn.Name(), m.fn.Name(), m.name)
 	}
 }
 
+// checkProperty refuses a property unless it takes no arguments, and returns only a bool or only an error.
 func (f *programFinder) checkProperty(fn *types.Func) {
 	results, fails := gotypes.Results(fn)
 	isBool := !fails && len(results) == 1 && types.Identical(results[0], types.Typ[types.Bool])
-	if len(gotypes.Params(fn)) > 0 || !isBool && (!fails || len(results) > 0) {
+	if len(gotypes.Params(fn)) > 0 || (!isBool && (!fails || len(results) > 0)) {
 		f.refuse(fn.Pos(), "the property %s must take no arguments, and return an error or a bool", fn.Name())
 	}
 }

@@ -10,6 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
+// The Go code for a protobuf oneof is an interface, with one wrapper struct for each case. Reflection cannot list the
+// types that implement an interface, so the build finds the cases in the source and registers them with package guest.
+
 // hasOpaqueFields reports whether a message hides its data behind accessors, as those of the opaque API do.
 func hasOpaqueFields(s *types.Struct) bool {
 	for i := range s.NumFields() {
@@ -21,8 +24,8 @@ func hasOpaqueFields(s *types.Struct) bool {
 	return false
 }
 
-// oneofCases returns the structs that stand for the cases of a protobuf oneof, and makes them known to the module. It
-// returns nil if t is not the interface of a oneof, or if the main package cannot name its cases.
+// oneofCases returns the structs that stand for the cases of a protobuf oneof, and adds them to c.oneofs, which the
+// module registers. It returns nil if t is not the interface of a oneof, or if the main package cannot name its cases.
 func (c *typeClassifier) oneofCases(t types.Type) (cases []*types.Named) {
 	// The generator names the interface isMessage_Field, and gives it a method of the same name.
 	named, isNamed := types.Unalias(t).(*types.Named)
@@ -36,7 +39,7 @@ func (c *typeClassifier) oneofCases(t types.Type) (cases []*types.Named) {
 		return nil
 	}
 
-	// A package that is imported only indirectly is incomplete until then.
+	// The scope of a package that the user imports only indirectly is incomplete until it is imported here.
 	pkg, err := c.Importer.Import(named.Obj().Pkg().Path())
 	if err != nil || !c.CanImport(pkg.Path()) {
 		return nil

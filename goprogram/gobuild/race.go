@@ -10,7 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
 )
 
-// raceFlags switch checkptr off, which -race implies: it ends the process inside correct users of boltdb/bolt.
+// raceFlags turn the race detector on. They switch checkptr off, which -race implies: its checks end the process inside
+// boltdb/bolt, even if the program uses that library correctly.
 var raceFlags = []string{"-race", "-gcflags=all=-d=checkptr=0", "-gcflags=-e -d=checkptr=0"}
 
 // WithRace returns a compiler whose binaries have the race detector.
@@ -40,7 +41,8 @@ func CheckRace(ctx context.Context, dir string) error {
 	return nil
 }
 
-// ConcurrentGetters returns those of the machine, without properties and the methods that directives leave out.
+// ConcurrentGetters returns the getters that the race check calls concurrently with Apply and Restore. It omits
+// properties, and the methods that directives leave out.
 func (in *Inspection) ConcurrentGetters() []raftfsm.Getter {
 	if in.Result == nil {
 		return nil

@@ -14,16 +14,19 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// Reader is a line of the user's that reads a field. Its control codes are escaped.
+// Reader is a line of the user's code that reads a field. A report shows such lines for a field that differs between
+// replicas, so that the user can judge whether the difference matters. Control characters in its texts are escaped.
 type Reader struct {
-	// Place is FILE:LINE. The path of a file in another package begins at its module.
-	Place    string `json:"place"`
+	// Place is FILE:LINE. For a file outside the root package, FILE is the path from the root of its module.
+	Place string `json:"place"`
+	// Function is the name of the function around the line, or "".
 	Function string `json:"function,omitempty"`
-	Text     string `json:"text"`
+	// Text is the line itself. A long line is shortened.
+	Text string `json:"text"`
 }
 
-// Readers has up to maxReaders lines for each field, in the order of reads.Finder.Of. The list is empty for a field
-// without any, and nil for an unknown field.
+// Readers maps the name of a field, such as "Gate.scans", to at most maxReaders lines that read it, in the order of
+// reads.Finder.Of. The list is empty for a field that no line reads, and nil for an unknown field.
 type Readers map[string][]Reader
 
 const maxReaders = 3
@@ -47,7 +50,8 @@ func HostReaders(ctx context.Context, dir string, fields []string, o InspectOpti
 	})
 }
 
-// findReaders turns a panic into an error, since a verdict can do without the result.
+// findReaders loads the source with open, and returns the readers of fields. It turns a panic into an error, since a
+// verdict can do without the result.
 func findReaders(ctx context.Context, dir string, fields []string,
 	open func(context.Context) (*source, error)) (found Readers, err error) {
 	find := func(ctx context.Context) error {
@@ -57,7 +61,7 @@ func findReaders(ctx context.Context, dir string, fields []string,
 		}
 		return err
 	}
-	if failure := recovered(func() { err = withSettings(ctx, dir, Flags{}, find) }); failure != nil {
+	if failure := catchPanic(func() { err = withSettings(ctx, dir, Flags{}, find) }); failure != nil {
 		return nil, fmt.Errorf("the analysis has failed (%v)", failure)
 	}
 	return found, err
@@ -70,7 +74,7 @@ type readerLister struct {
 }
 
 func (l readerLister) readersOf(fields []string) Readers {
-	// The last package may be an external test.
+	// The root may be an external test. The package that it tests is the first one in the same directory.
 	l.Root = ordered.Find(l.Users, func(p *gosource.Checked) bool { return p.Dir == l.Root.Dir })
 	finder := reads.NewFinder(l.Code)
 

@@ -19,13 +19,15 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
-// lastBuild is the cached result of a package's latest build.
+// lastBuild is the cached result of a package's latest build, with which Reuse skips the whole build. The cache of
+// linkCached, by contrast, saves only the linking.
 type lastBuild struct {
 	Module Module
-	// Refusal is the text of Module.NotForClusters, which gob cannot encode.
+	// Refusal is the text of Module.NotForClusters, since gob cannot encode the error.
 	Refusal string
-	Inputs  inputs
-	// Stamps are from before the build.
+	// Inputs has the files and directories that the build has depended on.
+	Inputs inputs
+	// Stamps records the state of Inputs before the build began.
 	Stamps filestamp.Stamps
 }
 
@@ -58,19 +60,22 @@ func Reuse(ctx context.Context, dir string, o Options, builder string) (_ *Modul
 		return nil, nil, cmp.Or(err, listErr)
 	}
 
+	// If an input has changed during the build, the module may belong to neither version of it.
 	if key != "" && m.isStorable() && !watch.HasChanged() {
 		lastBuild{Module: *m, Inputs: listed, Stamps: watch.Marked()}.store(o.Cache, key)
 	}
 	return m, listed.paths(), nil
 }
 
-// isStorable reports whether a stored copy of m would be as good. The advice for a large raft.FSM needs its source.
+// isStorable reports whether a stored copy of m can take its place. The advice for a large raft.FSM needs the loaded
+// source, and the warning about a temporary GOCACHE holds only for this build.
 func (m *Module) isStorable() bool {
 	needsSource := m.explainLargeFSM != nil && len(m.Wasm) > largeModule
 	return !needsSource && !slices.Contains(m.Warnings, temporaryCacheWarning)
 }
 
-// store writes b in gob, and then its binary, of which gob would make several copies.
+// store writes b in gob, followed by the module's binary. The binary stays outside gob, which would make several copies
+// of it.
 func (b lastBuild) store(cache *usercache.Cache, key string) {
 	wasm := b.Module.Wasm
 	b.Module.Wasm = nil
@@ -99,8 +104,8 @@ func loadLastBuild(cache *usercache.Cache, key string) (b lastBuild) {
 	return b
 }
 
-// reuseKey returns a hash of all that decides a build besides its files, or "" if it has none. It also returns the
-// paths of the toolchain's programs.
+// reuseKey returns a hash of all that decides a build besides its files, or "" if the build must not be reused. It also
+// returns the paths of the toolchain's programs.
 //
 // It asks the go command, since a launcher in PATH may choose another toolchain without changing itself.
 func reuseKey(ctx context.Context, dir string, o Options, builder string) (key string, tools []string) {
@@ -111,12 +116,12 @@ func reuseKey(ctx context.Context, dir string, o Options, builder string) (key s
 		return "", nil
 	}
 
-	// Such a tool may change what it compiles at any time.
+	// A -toolexec program may change the compiler's output at any time.
 	if tool, _ := parseFlags(slices.Concat(splitQuoted(env["GOFLAGS"]), o.Flags.Args)).last("toolexec"); tool != "" {
 		return "", nil
 	}
 
-	// Tests have no stamps, but a declaration in one can cause a warning.
+	// Test files are not among the inputs, but a misplaced lockstepFSM in one causes a warning.
 	declared, _ := raftfsm.Declarations(dir) // the build reports a directory that cannot be read
 	o.Cache = nil
 	settings := fmt.Appendf(nil, "%q %q %q %q %#v %v", builder, here, dir, env, o, declared)

@@ -36,13 +36,13 @@ func newAnnotator(s *source) *annotator {
 // the Candid interface.
 func (a *annotator) appendAnalysis(wasm []byte, p *program, did string, identity metadata.Source) []byte {
 	wasm = appendSection(wasm, wasmprogram.PublicSection+"candid:service", did)
-	wasm = appendSection(wasm, wasmprogram.PublicSection+Metadata, strings.Join(userPaths(a.Code), "\n"))
+	wasm = appendSection(wasm, wasmprogram.PublicSection+Metadata, strings.Join(nonStandardPaths(a.Code), "\n"))
 	wasm = appendSection(wasm, wasmprogram.PrivateSection+constantsMetadata, constantsSection(a.Code))
 	wasm = appendSection(wasm, wasmprogram.PrivateSection+hints.Metadata, hintsSection(a.classifier, p))
 	wasm = appendSection(wasm, metadata.NamesSection, p.names.JSON())
 	wasm = appendSection(wasm, metadata.DeclarationsSection,
-		metadata.Declarations(ownPaths(a.Code), p.upgrades.Config.Dropped, p.upgrades.Config.DroppedIn)+
-			metadata.RenameLines(p.upgrades.Renames)+a.defectLines(p))
+		metadata.Declarations(userPackagePaths(a.Code), p.upgrades.Config.Dropped, p.upgrades.Config.DroppedIn)+
+			metadata.RenameLines(p.upgrades.Renames)+a.acceptLines(p))
 	wasm = appendSection(wasm, metadata.RetentionSection, p.upgrades.Retention.Encode())
 	wasm = appendSection(wasm, metadata.SourceSection, identity.Encode())
 	if a.settings.isSupported() {
@@ -70,7 +70,9 @@ const Metadata = wasmprogram.GoMetadata
 // workload.Module.LeftOut.
 const leftOutMetadata = Metadata + ":left-out"
 
-func userPaths(code *gosource.Code) (paths []string) {
+// nonStandardPaths returns the import paths of the user's packages and of their libraries, without the standard
+// library.
+func nonStandardPaths(code *gosource.Code) (paths []string) {
 	for _, l := range code.All {
 		if !l.Standard {
 			paths = append(paths, l.ImportPath)
@@ -85,10 +87,12 @@ func appendSection(wasm []byte, name, contents string) []byte {
 	return append(binary.AppendUvarint(append(wasm, 0), uint64(len(section))), section...)
 }
 
-// maxMetadataBytes is the limit of package program on the names and contents of a module's icp: sections.
+// maxMetadataBytes limits the total size of the names and contents of a module's "icp:" sections. Package
+// canister/program refuses a module with more.
 const maxMetadataBytes = 1 << 20
 
-// appendIfRoom is appendSection for a section that a module can do without, and that must not get it refused.
+// appendIfRoom is like appendSection, for an optional section. It leaves the section out if the module would otherwise
+// exceed maxMetadataBytes.
 func appendIfRoom(wasm []byte, name, contents string) []byte {
 	size := len(name) + len(contents)
 	for name, contents := range gostate.CustomSections(wasm) {

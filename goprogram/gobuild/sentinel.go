@@ -12,12 +12,17 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/internal/goclient"
 )
 
+// An error reaches a client as text. So that errors.Is and errors.As still work there, a reply also names the sentinel
+// errors and error types that the error matches. This file finds both in the user's packages, and registers them in the
+// module.
+
 var errorInterface = types.Universe.Lookup("error").Type().Underlying().(*types.Interface)
 
-// sentinels returns the user's exported errors that the main package can name.
+// sentinels returns the user's exported error values, such as ErrNotFound, that the main package can name.
 func sentinels(code *gosource.Code) (all []goclient.Sentinel) {
+	// The first error with a label PACKAGE.NAME keeps it, and later ones get their import path. The root goes first.
 	uses := map[string]int{}
-	for _, p := range slices.Backward(code.Users) { // the root is the last
+	for _, p := range slices.Backward(code.Users) {
 		if !code.CanImport(p.ImportPath) {
 			continue
 		}
@@ -36,6 +41,7 @@ func sentinels(code *gosource.Code) (all []goclient.Sentinel) {
 		}
 	}
 
+	// The short name is exact only if no other error has it, which is known only now.
 	for i := range all {
 		e := &all[i]
 		e.ExactNames = []string{e.Pkg().Path() + "#" + e.Name()}
@@ -49,9 +55,9 @@ func sentinels(code *gosource.Code) (all []goclient.Sentinel) {
 // errorType is an exported type, or a pointer to one, that is an error.
 type errorType struct {
 	*types.TypeName
-	// star is "*" for a pointer.
+	// star is "*" for a pointer, and otherwise "".
 	star string
-	// obstacle says why its values cannot reach a client. It is empty if they can.
+	// obstacle says why the type's values cannot reach a client. It is "" if they can.
 	obstacle string
 }
 
@@ -79,23 +85,25 @@ func errorTypes(code *gosource.Code) (all []errorType) {
 	return all
 }
 
-// key returns the name of the type in a response. An alias has that of its target, since a client uses reflection.
+// key returns the name of the type in a response. An alias has the name of its target, since a client uses reflection.
 func (e errorType) key() string {
 	target := types.Unalias(e.Type()).(*types.Named).Obj()
 	return e.star + target.Pkg().Path() + "#" + target.Name()
 }
 
-// warnOfErrorTypes names the error types that a client's errors.As does not find.
+// warnOfErrorTypes warns of each error type that errors.As cannot find in a client.
 func warnOfErrorTypes(code *gosource.Code, d *diagnostics) {
 	for _, e := range errorTypes(code) {
 		if e.obstacle != "" && e.star != "" {
-			d.warn(e.Pos(), `errors.As does not find %s behind the client: %s. Tag such a field json:"-"`, e.Name(), e.obstacle)
+			d.warn(e.Pos(), `errors.As does not find %s behind the client: %s. Tag such a field json:"-"`,
+				e.Name(), e.obstacle)
 		}
 	}
 }
 
 // addSentinels adds the file that lists the sentinels and the error types. A module without calls in JSON gets it too:
-// the references make the linker keep code whose maps draw random numbers, and both modules must draw the same ones.
+// the references make the linker keep code whose maps consume random numbers, and both modules must get the same
+// numbers (see addRandomAlignment).
 func (g *generator) addSentinels(guestPath string) {
 	if g.fsm != nil { // its clients call its own server, and never the module
 		return
@@ -124,8 +132,8 @@ func (g *generator) addSentinels(guestPath string) {
 	}
 
 	if len(paths) > 0 {
-		g.files[filepath.Join(g.Root.Dir, mainDir, "sentinels.go")] = fmt.Appendf(nil, sentinelsTemplate, LanguageVersion,
-			guestPath, &imports, splitInit(calls.String()))
+		g.files[filepath.Join(g.Root.Dir, mainDir, "sentinels.go")] = fmt.Appendf(nil, sentinelsTemplate,
+			LanguageVersion, guestPath, &imports, splitInit(calls.String()))
 	}
 }
 

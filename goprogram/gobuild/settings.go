@@ -12,45 +12,54 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
-// settings are what GOFLAGS and Options.Flags ask of every go command of one build.
+// settings are the flags, environment and overlays that all go commands of one build share. They come from GOFLAGS and
+// Options.Flags, and travel in the context: see withSettings.
 type settings struct {
-	// args are flags for go list and go build, and env is added to their environment.
-	args, env []string
+	// args has flags for go list and go build.
+	args []string
+	// env has variables that are added to the environment of each go command.
+	env []string
 	// goVersion is the GOVERSION of the toolchain that runs, or "" if go env fails.
 	goVersion string
 	// experiment is the user's GOEXPERIMENT.
 	experiment string
 	// modCache is GOMODCACHE, or "" if go env fails.
 	modCache string
-	// goPath, unless it is "", is the go command for all platforms.
+	// goPath is the path of the go command for all platforms. "" means the go command in PATH.
 	goPath string
-	// variables are the linker's -X flags.
-	variables []string
-	// modfile and overlayFile are absolute paths, or "".
-	modfile, overlayFile string
+	// linkerVariables has the linker's -X flags, each as "-X" followed by its definition.
+	linkerVariables []string
+	// modfile is the absolute path of the user's -modfile, or "".
+	modfile string
+	// overlayFile is the absolute path of the file from which replaced was read, or "".
+	overlayFile string
 	// goMod is the user's go.mod, or modfile if that is set. It is "" in a workspace, and outside a module.
 	goMod string
 	// updatesGoMod is set under -mod=mod, with which the go command changes go.mod and go.sum as the imports need.
 	updatesGoMod bool
-	// goModCopy is the file that it changes in their place, or "".
+	// goModCopy is the copy of goMod that the go command changes under -mod=mod, or "".
 	goModCopy string
-	// replaced maps the absolute path of a file to that of its replacement, or to "" if the overlay deletes it.
+	// replaced is the user's overlay. It maps the absolute path of a file to the path of its replacement, or to "" if
+	// the overlay deletes the file.
 	replaced map[string]string
-	// patches apply only to the commands for the target.
+	// patches has the changes to packages that do not compile for wasip1. Commands for the host do not get them.
 	patches patches
-	// patchesOwn lets them change the main module too. The server around a raft.FSM was not written for the target.
-	patchesOwn bool
-	// forHost makes load read the tests of the package for this machine. Nothing is then compiled for the target.
+	// patchesMainModule allows patches in the user's main module too. It is set for a raft.FSM, whose server was not
+	// written for wasip1.
+	patchesMainModule bool
+	// forHost makes load read the package and its tests for the host. Nothing is then compiled for wasip1.
 	forHost bool
-	// withoutTests makes it read only the package.
+	// withoutTests makes a load for the host leave out the test files.
 	withoutTests bool
-	// borrowed is set if replaced has files of a newer version.
+	// borrowed is nil unless replaced has files of a newer version.
 	borrowed *borrowed
+	// warnings has the problems with the settings themselves. They begin the warnings of a source.
 	warnings []string
 }
 
 type settingsKey struct{}
 
+// settingsOf returns the settings in ctx, or default settings if it has none.
 func settingsOf(ctx context.Context) *settings {
 	if s, ok := ctx.Value(settingsKey{}).(*settings); ok {
 		return s
@@ -88,6 +97,7 @@ func withSettings(ctx context.Context, dir string, f Flags, work func(context.Co
 	})
 }
 
+// resolveSettings combines f with the output of go env for the package in dir.
 func resolveSettings(ctx context.Context, dir string, f Flags) (*settings, error) {
 	s := &settings{}
 	env, err := readGoEnv(ctx, dir)
@@ -99,7 +109,7 @@ func resolveSettings(ctx context.Context, dir string, f Flags) (*settings, error
 	s.experiment = cmp.Or(f.Experiment, env.GOEXPERIMENT)
 
 	flags := parseFlags(slices.Concat(splitQuoted(env.GOFLAGS), f.Args))
-	if s.variables, err = flags.linkerVariables(); err != nil {
+	if s.linkerVariables, err = flags.linkerVariables(); err != nil {
 		return nil, err
 	}
 	if err := flags.checkCompilerFlags(); err != nil {
@@ -132,11 +142,12 @@ func resolveSettings(ctx context.Context, dir string, f Flags) (*settings, error
 	if path, _ := flags.last("overlay"); path != "" {
 		return s, s.readOverlay(fsutil.Resolve(f.Dir, path), f.Dir)
 	}
-	s.args = append(s.args, "-overlay=") // Flags may have cancelled that of GOFLAGS
+	s.args = append(s.args, "-overlay=") // f.Args may have cancelled an -overlay in GOFLAGS
 	return s, nil
 }
 
-// followModuleFlags follows -mod and -modfile of a command that ran in dir. own is the environment of the package.
+// followModuleFlags follows -mod and -modfile of a command that ran in dir. own is the go env of the package that is
+// built, which may be in another module.
 func (s *settings) followModuleFlags(ctx context.Context, flags flagValues, dir string, own goEnv) error {
 	mode, hasMode := flags.last("mod")
 	modfile, hasModfile := flags.last("modfile")
@@ -207,7 +218,7 @@ func readGoEnv(ctx context.Context, dir string) (env goEnv, err error) {
 	return env, err
 }
 
-// root returns the file that defines the main modules.
+// root returns the path of the go.work, or else of the go.mod.
 func (e goEnv) root() string {
 	if e.GOWORK != "" {
 		return e.GOWORK

@@ -11,9 +11,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// WithSizeAdvice returns err, which is from loading m.Wasm. If that is a Go package's module and is refused
-// for its size or its number of functions, the error also says how to make it smaller. The refusal itself cannot, since
-// its text is replicated.
+// WithSizeAdvice returns err, the error from loading m.Wasm. If the module is a Go package's, and is refused for its
+// size or its number of functions, the result also says how to make it smaller. The refusal itself cannot say that: its
+// text is a replicated result, and must not change.
 func (m *Module) WithSizeAdvice(err error) error {
 	refusal, ok := errors.AsType[*wasmprogram.Refusal](err)
 	isOverLimit := ok && strings.Contains(refusal.Reason, ", the limit is ") && refusal.Section != "export"
@@ -24,7 +24,7 @@ func (m *Module) WithSizeAdvice(err error) error {
 		return err
 	case m.explainLargeFSM != nil:
 		return m.explainLargeFSM(err)
-	case bytes.Contains(m.Wasm, []byte(metadata.FSMSection)): // a file, whose source is unknown
+	case bytes.Contains(m.Wasm, []byte(metadata.FSMSection)): // a raft.FSM from a .wasm file, without its source
 		return fmt.Errorf("%w. %s, or let cluster fuzz judge the package natively, with %s in a test file", err,
 			largeFSMAdvice, raftfsm.NativeSignature)
 	}
@@ -35,9 +35,10 @@ func (m *Module) WithSizeAdvice(err error) error {
 const largeFSMAdvice = "The module links all that the machine's package imports or embeds: give the files of the " +
 	"server around it //go:build !wasip1"
 
+// explainLargeFSM implements Module.explainLargeFSM. It points to the native judge, which needs no module.
 func (s *source) explainLargeFSM(dir string, refusal error) error {
 	if s.settings.declarations(dir).hasNative() {
-		return needsModule(dir, refusal.Error(), refusal)
+		return needsModuleError(dir, refusal.Error(), refusal)
 	}
 	return fmt.Errorf("%w. %s.\n%s", refusal, largeFSMAdvice, s.fsm.NativeAdvice())
 }

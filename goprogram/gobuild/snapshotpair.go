@@ -10,11 +10,14 @@ import (
 const PairSignatures = `    func (s *State) Snapshot() ([]byte, error)   or   Snapshot(w io.Writer) error
     func (s *State) Restore(data []byte) error   or   Restore(r io.Reader) error`
 
-// snapshotPair has the methods by which a Raft of the user's would save and load the state.
+// snapshotPair has the methods Snapshot and Restore of an ordinary program's state, by which the user's own Raft would
+// save and load it. Lockstep does not need them to run the program, but twins can test them.
 type snapshotPair struct {
-	// Both are nil unless both exist, with fitting signatures.
-	snapshot, restore *types.Func
-	// mismatch is a method with one of the names and another signature, or nil.
+	// snapshot is nil unless both methods exist, with fitting signatures.
+	snapshot *types.Func
+	// restore is nil if snapshot is.
+	restore *types.Func
+	// mismatch is a method that has one of the two names but an unsupported signature, or nil.
 	mismatch *types.Func
 }
 
@@ -31,6 +34,7 @@ func findPair(state types.Type) snapshotPair {
 	return snapshotPair{}
 }
 
+// isSnapshot reports whether fn returns bytes or a reader, or writes to a writer.
 func isSnapshot(fn *types.Func) bool {
 	params := gotypes.Params(fn)
 	results, _ := gotypes.Results(fn)
@@ -41,6 +45,7 @@ func isSnapshot(fn *types.Func) bool {
 	return len(params) == 1 && gotypes.IsStream(params[0].Type(), "Writer", "WriteCloser") && isAtMostCount(results)
 }
 
+// isRestore reports whether fn takes bytes or a reader.
 func isRestore(fn *types.Func) bool {
 	params := gotypes.Params(fn)
 	results, _ := gotypes.Results(fn)
@@ -48,19 +53,19 @@ func isRestore(fn *types.Func) bool {
 		return false
 	}
 	t := params[0].Type()
-	return gotypes.IsByteSlice(t) && len(results) == 0 ||
-		gotypes.IsStream(t, "Reader", "ReadCloser") && isAtMostCount(results)
+	return (gotypes.IsByteSlice(t) && len(results) == 0) ||
+		(gotypes.IsStream(t, "Reader", "ReadCloser") && isAtMostCount(results))
 }
 
 // isAtMostCount reports whether results is empty, or is a number of bytes.
 func isAtMostCount(results []types.Type) bool {
-	return len(results) == 0 || len(results) == 1 && (results[0] == types.Typ[types.Int] ||
-		results[0] == types.Typ[types.Int64])
+	return len(results) == 0 ||
+		(len(results) == 1 && (results[0] == types.Typ[types.Int] || results[0] == types.Typ[types.Int64]))
 }
 
-// streams reports whether fn belongs to the pair and uses package io, so that no message can call it.
-func (p snapshotPair) streams(fn *types.Func) bool {
-	if p.snapshot == nil || fn != p.snapshot && fn != p.restore {
+// usesStream reports whether fn belongs to the pair and uses package io, so that no message can call it.
+func (p snapshotPair) usesStream(fn *types.Func) bool {
+	if p.snapshot == nil || (fn != p.snapshot && fn != p.restore) {
 		return false
 	}
 	if params := gotypes.Params(fn); len(params) > 0 {
@@ -70,5 +75,5 @@ func (p snapshotPair) streams(fn *types.Func) bool {
 	return !gotypes.IsByteSlice(results[0])
 }
 
-// has reports whether m belongs to the pair.
-func (p snapshotPair) has(m method) bool { return m.fn == p.snapshot || m.fn == p.restore }
+// contains reports whether m belongs to the pair.
+func (p snapshotPair) contains(m method) bool { return m.fn == p.snapshot || m.fn == p.restore }

@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// addSorters adds a file for each comparison by which the program orders a field, so that an upgrade can call it. The
-// file lies in the comparison's package, and has its imports and its version of Go.
+// addSorters adds a file for each comparison by which the program keeps a field sorted, or in heap order. An upgrade
+// calls the new version's comparison to check the order of the saved items. The file holds a copy of the comparison, so
+// it lies in the same package, and has the same imports and version of Go.
 func (g *generator) addSorters(p *program, guestPath string) {
 	sorters := g.upgrades.Sorters(p.state)
 	for i, sorter := range sorters {

@@ -43,11 +43,16 @@ func newSource(all []*gosource.Listed, s *settings) *source {
 func (s *source) analyze() (p *program, did string, err error) {
 	var analysis *upgrade.Analysis
 	p = s.findProgram()
+
+	// describe comes first, since it removes the methods that no message can call.
 	if p != nil {
 		did = newDescriber(s).describe(p)
 		newProgramFinder(s).findPeriods(p)
 		newLinter(s).lint(p, s.lintedCode(p))
-		if s.fsm != nil { // the remaining warnings are about upgrades, which its own Raft does with snapshots
+
+		// The remaining warnings are about upgrades. They are dropped for a raft.FSM, which its own Raft upgrades
+		// through snapshots.
+		if s.fsm != nil {
 			defer func(kept []string) { s.warnings = kept }(s.warnings)
 		}
 		analysis = s.checkState(p)

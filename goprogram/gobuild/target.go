@@ -9,8 +9,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/goversion"
 )
 
-// newTargetCommand is like newGoCommand, for the module's platform. Builds for the host keep the user's experiments,
-// and so share Go's build cache with the user's own builds.
+// newTargetCommand is like newGoCommand, for wasip1. It selects Go's older garbage collector, which dirties fewer
+// pages: see OldCollector in package goversion. Builds for the host keep the user's experiments, and so share Go's
+// build cache with the user's own builds.
 func newTargetCommand(ctx context.Context, dir string, args ...string) *exec.Cmd {
 	s, cmd := settingsOf(ctx), newGoCommand(ctx, dir, args...)
 	cmd.Env = append(cmd.Env, "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0")
@@ -22,7 +23,7 @@ func newTargetCommand(ctx context.Context, dir string, args ...string) *exec.Cmd
 	return cmd
 }
 
-// newHostCommand is like newGoCommand, for this machine. As in go test, cgo is on if there is a C compiler.
+// newHostCommand is like newGoCommand, for the host. As in go test, cgo is on if there is a C compiler.
 func newHostCommand(ctx context.Context, dir string, args ...string) *exec.Cmd {
 	cmd := newGoCommand(ctx, dir, args...)
 	cmd.Env = append(cmd.Env, "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH)

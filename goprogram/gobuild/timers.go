@@ -17,9 +17,10 @@ import (
 var timerStarters = []string{"time.AfterFunc", "time.After", "time.NewTimer", "time.NewTicker", "time.Tick",
 	"time.Sleep", "(*time.Timer).Reset", "(*time.Ticker).Reset"}
 
-// timerRefusal returns the reason why the timers of a program keep it from a cluster, or nil.
+// timerRefusal returns an error that lists the timers which may outlive the call that starts them, or nil. On a cluster
+// nothing runs between calls, so such a timer would never fire. A //lockstep:accept excuses a timer.
 func timerRefusal(code *gosource.Code, p *program) error {
-	if !namesTimerStarter(code) {
+	if !usesTimerStarter(code) {
 		return nil
 	}
 
@@ -47,7 +48,9 @@ func timerRefusal(code *gosource.Code, p *program) error {
 		"above an update that does the work")
 }
 
-func namesTimerStarter(code *gosource.Code) bool {
+// usesTimerStarter reports whether the user's code mentions one of the timerStarters. Most programs do not, and need no
+// timerWalk.
+func usesTimerStarter(code *gosource.Code) bool {
 	for _, o := range code.Info.Uses {
 		if fn, ok := o.(*types.Func); ok && fn.Pkg() != nil && fn.Pkg().Path() == "time" &&
 			slices.Contains(timerStarters, fn.FullName()) {
@@ -57,7 +60,8 @@ func namesTimerStarter(code *gosource.Code) bool {
 	return false
 }
 
-// timerFinding returns the name of a timer that n starts.
+// timerFinding returns the finding by which a //lockstep:accept excuses the timer that n starts. It is named after the
+// function around n, or "init" outside functions.
 func timerFinding(code *gosource.Code, n ast.Node) accept.Finding {
 	name := "init"
 	if decl := gosource.Around[*ast.FuncDecl](code, n); decl != nil { // also around a function literal

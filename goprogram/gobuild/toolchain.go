@@ -17,15 +17,15 @@ import (
 //   - go/types cannot read what a newer Go has compiled. The build then uses an older toolchain, or fails.
 //   - Package guest knows the runtimes of goversion.Supported. Any other Go builds a module without that knowledge.
 
-// ownGo is the version of Go that has built this program.
+// ownGo is the version of Go that has built this program, Lockstep, as opposed to the user's toolchain.
 var ownGo = runtime.Version()
 
-// errExportData is matched if the importer cannot read a compiled package. Even a patch release of Go may change that
-// format.
+// errExportData is wrapped by the error for a compiled package that the importer cannot read. Even a patch release of
+// Go may change the format of export data.
 var errExportData = errors.New("the compiler's export data cannot be read")
 
-// withToolchain calls work with the settings s. If this program cannot read what their toolchain compiles, it changes
-// them to a toolchain that it can read.
+// withToolchain calls work with the settings s. If this program cannot read what the user's toolchain compiles, it
+// switches s to readableToolchain, and may so call work twice.
 func (s *settings) withToolchain(ctx context.Context, dir string, work func(context.Context) error) error {
 	ctx = context.WithValue(ctx, settingsKey{}, s)
 	theirs, own := goversion.Minor(s.goVersion), goversion.Minor(ownGo)
@@ -34,6 +34,7 @@ func (s *settings) withToolchain(ctx context.Context, dir string, work func(cont
 			s.goVersion, goversion.Required(), readableToolchain())
 	}
 
+	// A newer minor version is not even tried. Any other toolchain is replaced only after its export data has failed.
 	if isNewer := own != "" && version.Compare(theirs, own) > 0; !isNewer {
 		err := work(ctx)
 		if !errors.Is(err, errExportData) || s.goVersion == readableToolchain() {
@@ -47,13 +48,16 @@ func (s *settings) withToolchain(ctx context.Context, dir string, work func(cont
 	return work(ctx)
 }
 
-// readableToolchain returns the name of a supported toolchain whose output this program can read. Its own comes first:
-// that has the same format for certain, and a build from source has left it in the module cache.
+// readableToolchain returns the name of a supported toolchain whose output this program can read. It prefers the
+// toolchain that has built this program: that one has the same format for certain, and a build from source has left it
+// in the module cache.
 func readableToolchain() string {
 	r, supported := goversion.Lookup(ownGo)
 	if !supported {
 		return goversion.Newest().Toolchain
 	}
+
+	// runtime.Version may have a suffix after a space or a dash, such as the experiments.
 	if name, _, _ := strings.Cut(strings.Replace(ownGo, "-", " ", 1), " "); isRelease(name) {
 		return name
 	}
@@ -89,8 +93,8 @@ func (s *settings) switchToolchain(ctx context.Context, dir string) error {
 // installCommand builds this program with the user's Go.
 const installCommand = "run `go install ./cmd/cluster` in its clone"
 
-// newerGoError explains that neither the user's toolchain, theirs, nor the readable one can be used. refusal is what
-// the go command has printed of the latter.
+// newerGoError explains that neither the user's toolchain, theirs, nor the readable one can be used. refusal is the go
+// command's error for the readable toolchain.
 func newerGoError(theirs, readable, refusal string) error {
 	advice := "Install Lockstep with " + theirs + ": " + installCommand
 	if strings.Contains(refusal, "requires go >=") {
@@ -116,7 +120,7 @@ func (s *settings) unsupportedGo() (cause, advice string) {
 		"Build with GOTOOLCHAIN=" + goversion.Newest().Toolchain
 }
 
-// warnOfToolchain lists what a module of an unsupported toolchain lacks.
+// warnOfToolchain warns of the features that a module lacks if its toolchain is unsupported.
 func (s *source) warnOfToolchain() {
 	if s.settings.isSupported() || s.ForHost {
 		return

@@ -10,6 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
+// Twins are instances of a program that get the same calls, but differ in map order, random numbers or the clock. A
+// search compares them to find nondeterminism. This file adds what a module needs for that, under Options.Twins.
+
 // addTwins adds the file that links package twin into the module, and exports the program's own snapshots.
 func (g *generator) addTwins(p *program) {
 	if !g.settings.isSupported() { // the hooks assume the signatures of the runtime's functions
@@ -103,20 +106,23 @@ func ownRestore() {
 }
 `
 
-// finishTwins redirects the calls in a module that was linked with addTwins, and adds the section that describes it.
+// finishTwins redirects the calls in a module that was linked with addTwins, and appends metadata.TwinsSection.
 func (a *annotator) finishTwins(wasm []byte, p *program) []byte {
-	t := metadata.Twins{Local: p.local, Own: ownPaths(a.Code), Partial: a.classifier.partialMethods(p),
+	t := metadata.Twins{Local: p.local, Own: userPackagePaths(a.Code), Partial: a.classifier.partialMethods(p),
 		Pair: p.pair.snapshot != nil}
-	t.Streams = t.Pair && p.pair.streams(p.pair.restore)
+	t.Streams = t.Pair && p.pair.usesStream(p.pair.restore)
 	if a.fsm != nil {
-		t.Pair, t.Streams = true, true
+		// Every raft.FSM has Snapshot and Restore, and its Restore takes a reader.
+		t.Pair = true
+		t.Streams = true
 		t.PersistLocks = a.fsm.PersistLocks()
-		if failure := recovered(func() { t.ServerFields = a.fsm.ServerFields() }); failure != nil {
+		if failure := catchPanic(func() { t.ServerFields = a.fsm.ServerFields() }); failure != nil {
 			a.warn(a.fsm.Apply.Pos(), "the analysis of the server's fields has failed (%v)", failure)
 		}
 	} else {
 		a.describeOtherFSMs(&t, p)
 	}
+
 	if fn := p.pair.mismatch; fn != nil {
 		t.Mismatch = fn.Name() + strings.TrimPrefix(types.TypeString(fn.Type(), (*types.Package).Name), "func")
 	}
@@ -130,7 +136,8 @@ func (a *annotator) finishTwins(wasm []byte, p *program) []byte {
 	return appendSection(wasm, metadata.TwinsSection, t.Encode())
 }
 
-// describeOtherFSMs adds the machines in the package of an ordinary program, which may be only their server.
+// describeOtherFSMs adds to t the raft.FSM types in the package of an ordinary program. The program may be only the
+// server around such a machine, and the search can then advise the user to test the machine instead.
 func (a *annotator) describeOtherFSMs(t *metadata.Twins, p *program) {
 	machines := a.fsmSource.Candidates()
 	if machines == nil {
@@ -140,7 +147,7 @@ func (a *annotator) describeOtherFSMs(t *metadata.Twins, p *program) {
 		t.OtherFSMs = append(t.OtherFSMs, m.Name())
 	}
 
-	if failure := recovered(func() {
+	if failure := catchPanic(func() {
 		for _, m := range p.methods {
 			if m.kind == update && machines[0].IsProposer(m.fn) {
 				t.Proposers = append(t.Proposers, m.name)
@@ -152,12 +159,12 @@ func (a *annotator) describeOtherFSMs(t *metadata.Twins, p *program) {
 	}
 }
 
-// appendPair adds the section that keeps generated calls away from the program's own snapshots, if it has any.
-// For a raft.FSM, it keeps them from skipping indexes.
-func (a *annotator) appendPair(wasm []byte, p *program) []byte {
-	names := p.withheld(p.pair.has)
+// appendExcludedMethods appends the section that lists the methods which generated calls leave out: the program's own
+// Snapshot and Restore or, for a raft.FSM, the update that skips log indexes.
+func (a *annotator) appendExcludedMethods(wasm []byte, p *program) []byte {
+	names := p.excludedMethods(p.pair.contains)
 	if a.fsm != nil {
-		names = p.withheld(func(m method) bool { return m.fn == skipToIndex })
+		names = p.excludedMethods(func(m method) bool { return m.fn == skipToIndex })
 	}
 	if names != nil {
 		return appendSection(wasm, wasmprogram.PrivateSection+metadata.PairMetadata, strings.Join(names, "\n"))

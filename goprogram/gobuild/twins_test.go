@@ -101,24 +101,24 @@ func TestRedirections(t *testing.T) {
 	}
 	m, _ := splitCode(wasm)
 	for _, r := range redirections() {
-		hook, original := m.ofHookPackage(r.hook), m.ofHookPackage(r.original)
-		isCalled := slices.ContainsFunc(m.bodies, func(body []byte) bool { return bytes.Contains(body, m.call(hook)) })
-		if !isCalled || bytes.Contains(m.bodies[hook], m.call(original)) {
+		hook, original := m.twinFunction(r.hook), m.twinFunction(r.original)
+		isCalled := slices.ContainsFunc(m.bodies, func(body []byte) bool { return bytes.Contains(body, m.callBytes(hook)) })
+		if !isCalled || bytes.Contains(m.bodies[hook], m.callBytes(original)) {
 			t.Errorf("%s is not in the place of %s", r.hook, r.function)
 		}
 	}
 
 	renamed := redirections()[0]
-	renamed.function = named("gone")
+	renamed.function = fullMatch("gone")
 	if _, hidden := redirectBy(wasm, []redirection{renamed}); !slices.Equal(hidden, []string{sourceOrder}) {
 		t.Errorf("without its function, the hidden sources are %v", hidden)
 	}
 }
 
 func TestCallsHaveSignedIndexes(t *testing.T) {
-	m := &code{imports: 2}
+	m := &linkedModule{imports: 2}
 	for index, want := range map[int]string{63: "\x3f", 64: "\xc0\x00", 8191: "\xff\x3f", 8192: "\x80\xc0\x00"} {
-		if got := m.call(index - m.imports); !bytes.HasSuffix(got, []byte("\x10"+want)) {
+		if got := m.callBytes(index - m.imports); !bytes.HasSuffix(got, []byte("\x10"+want)) {
 			t.Errorf("the call of function %d is % x", index, got)
 		}
 	}

@@ -13,13 +13,15 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
 )
 
-// This file connects package upgrade: it supplies its input, and turns its findings into files of the user's packages.
+// Package upgrade finds what an upgrade must know about a program: its types, migrations, functions and package
+// variables. This file supplies its input, and turns its findings into files that register those declarations with the
+// main package. The files lie in the user's packages, where they can name unexported declarations.
 
 func (s *source) upgradeSource() *upgrade.Source {
 	return &upgrade.Source{
 		Effects:         s.effects,
 		Code:            s.Code,
-		LinkerVariables: s.settings.variables,
+		LinkerVariables: s.settings.linkerVariables,
 		ReadFile:        s.settings.readFile,
 		OneofCases:      s.classifier.oneofCases,
 		Report: func(d upgrade.Diagnostic) {
@@ -41,9 +43,9 @@ func (s *source) checkState(p *program) *upgrade.Analysis {
 	return upgrade.CheckState(s.upgradeSource(), input)
 }
 
-// addTypeLists adds a file to each of the user's packages that lists its types, so that an upgrade can find those of
-// the values in interfaces. The list also keeps the linker from removing the methods of a type that only the saved
-// state uses.
+// addTypeLists adds a file to each of the user's packages that lists its types, so that an upgrade can find the type of
+// a saved value in an interface by its name. The list also keeps the linker from removing the methods of a type that
+// only the saved state uses.
 func (g *generator) addTypeLists() {
 	for _, p := range g.Users {
 		var list strings.Builder
@@ -70,7 +72,7 @@ func init() { lockstepAddTypes(%s) }
 func (g *generator) addMigrations(migrations []upgrade.Migration) {
 	for _, p := range g.Users {
 		var calls strings.Builder
-		generic := map[*types.TypeName]string{} // the cases of each generic receiver
+		generic := map[*types.TypeName]string{} // the switch cases of each generic receiver
 		for _, m := range migrations {
 			if m.Method.Pkg() != p.Types {
 				continue
@@ -78,6 +80,9 @@ func (g *generator) addMigrations(migrations []upgrade.Migration) {
 
 			receiver := gotypes.Receiver(m.Method).Obj()
 			method := fmt.Sprintf("(*%s).%s", withTypeParameters(receiver), m.Method.Name())
+
+			// The method of a generic type cannot be named without type arguments. So the type gets a method that
+			// returns the migration for each instance: see genericMigrationTemplate.
 			if m.Method.Signature().RecvTypeParams().Len() > 0 {
 				generic[receiver] += fmt.Sprintf("\tcase %d:\n\t\treturn %s\n", m.From, method)
 				method = "nil"
@@ -103,7 +108,8 @@ func (g *generator) addMigrations(migrations []upgrade.Migration) {
 	}
 }
 
-// withTypeParameters returns a defined type as the receiver of a generated method has it.
+// withTypeParameters returns the name of a defined type for the receiver of a generated method, such as
+// "Tree[lockstepT0]".
 func withTypeParameters(n *types.TypeName) string {
 	var parameters []string
 	for i := range n.Type().(*types.Named).TypeParams().Len() {
@@ -136,7 +142,8 @@ func init() {
 %s}
 `
 
-// addFunctionLists adds a file to each of the user's packages that lists the named functions that it uses.
+// addFunctionLists adds a file to each of the user's packages that lists the named functions which the package uses as
+// values. An upgrade saves such a value by its name.
 func (g *generator) addFunctionLists(functions []upgrade.NamedFunction) {
 	for _, p := range g.Users {
 		var imports, list strings.Builder
@@ -156,7 +163,8 @@ func (g *generator) addFunctionLists(functions []upgrade.NamedFunction) {
 		}
 		if list.Len() > 0 {
 			name := filepath.Join(p.Dir, mainDir+"_functions.go")
-			g.files[name] = fmt.Appendf(nil, functionListTemplate, LanguageVersion, p.Name, &imports, splitInit(list.String()))
+			g.files[name] = fmt.Appendf(nil, functionListTemplate, LanguageVersion, p.Name, &imports,
+				splitInit(list.String()))
 		}
 	}
 }
@@ -173,7 +181,8 @@ func init() {
 %s}
 `
 
-// addVariableLists adds a file to each of the user's packages that lists its watched variables.
+// addVariableLists adds a file to each of the user's packages that lists its watched package variables. An upgrade
+// checks whether they have changed, since their values are not saved.
 func (g *generator) addVariableLists(variables []upgrade.Variable) {
 	for _, p := range g.Users {
 		var list strings.Builder
