@@ -1,5 +1,9 @@
 // Package borrow cuts a function out of one version of a package, with the helpers that it needs, and makes test files
-// of them for an older version.
+// of them for an older version. The test of an upgrade uses it to create an old raft.FSM with the newer version's
+// lockstepFSM.
+//
+// A helper is a declaration in a file that only tests have. The setup of the tests is their init functions and
+// TestMain.
 //
 // # Invariants
 //
