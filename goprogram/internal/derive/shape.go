@@ -18,40 +18,45 @@ type Source struct {
 	Texts func(parser types.Object) (suggested, guesses []string)
 }
 
-// Deriver adds shapes to a table.
+// Deriver derives the shapes of Go types, and collects them in a table.
 type Deriver struct {
 	Source
+	// Table has the shapes so far. A clientjson.Ref is an index into its Shapes.
 	Table clientjson.Table
-	// Writes selects the JSON that encoding/json writes, and not what it takes.
+	// Writes selects the JSON that json.Marshal writes. Otherwise the shapes describe the JSON that json.Unmarshal
+	// accepts.
 	Writes bool
-	// known has the type of each shape, or nil.
-	known []types.Type
+	// shapeTypes has the Go type of each shape in Table, or nil for a shape that stands for no type.
+	shapeTypes []types.Type
 }
 
-// maxConstants limits those of one shape.
+// maxConstants limits the number of declared constants in one shape.
 const maxConstants = 64
 
-// Shape returns the shape of t.
+// Shape returns the reference to the shape of t, which it adds to the table at the first call.
 func (d *Deriver) Shape(t types.Type) clientjson.Ref {
 	t = types.Unalias(t)
-	if i := slices.IndexFunc(d.known, func(u types.Type) bool { return u != nil && types.Identical(t, u) }); i >= 0 {
+	i := slices.IndexFunc(d.shapeTypes, func(u types.Type) bool { return u != nil && types.Identical(t, u) })
+	if i >= 0 {
 		return clientjson.Ref(i)
 	}
 
-	// The entry comes first, since t may contain itself.
+	// The entry is reserved before the shape is derived, since t may contain itself.
 	r := d.add(t, clientjson.Shape{})
-	s := d.shape(t)
+	s := d.newShape(t)
 	d.Table.Shapes[r] = s
 	return r
 }
 
 func (d *Deriver) add(t types.Type, s clientjson.Shape) clientjson.Ref {
-	d.known = append(d.known, t)
+	d.shapeTypes = append(d.shapeTypes, t)
 	d.Table.Shapes = append(d.Table.Shapes, s)
-	return clientjson.Ref(len(d.known) - 1)
+	return clientjson.Ref(len(d.shapeTypes) - 1)
 }
 
-func (d *Deriver) shape(t types.Type) clientjson.Shape {
+// newShape derives the shape of t. A type that encoding/json cannot convert gets the kind Null.
+func (d *Deriver) newShape(t types.Type) clientjson.Shape {
+	// Well-known types, and methods that convert a value, take precedence over the structure of t.
 	switch {
 	case gotypes.IsNamed(t, "time", "Time"):
 		return clientjson.Shape{Kind: clientjson.Time}
@@ -60,16 +65,16 @@ func (d *Deriver) shape(t types.Type) clientjson.Shape {
 	case gotypes.IsNamed(t, "encoding/json", "Number"):
 		return clientjson.Shape{Kind: clientjson.Number, Name: "json.Number"}
 	case d.Writes && gotypes.HasMarshaler(t):
-		return d.marshaled(t)
+		return d.marshalerShape(t)
 	case d.Writes && gotypes.Hook(t, "AppendText") != nil:
 		return clientjson.Shape{Kind: clientjson.Text, Name: d.TypeName(t)}
 	case !d.Writes && gotypes.Unmarshaler(t) != nil:
-		return d.unmarshaled(t)
+		return d.unmarshalerShape(t)
 	}
 
 	switch u := t.Underlying().(type) {
 	case *types.Basic:
-		return d.basic(t, u)
+		return d.basicShape(t, u)
 	case *types.Pointer:
 		return clientjson.Shape{Kind: clientjson.Pointer, Elem: d.Shape(u.Elem())}
 	case *types.Slice:
@@ -87,7 +92,7 @@ func (d *Deriver) shape(t types.Type) clientjson.Shape {
 			return clientjson.Shape{Kind: clientjson.Map, Key: d.Shape(u.Key().Underlying()), Elem: d.Shape(u.Elem())}
 		}
 	case *types.Struct:
-		return d.object(t)
+		return d.structShape(t)
 	case *types.Interface:
 		if u.NumMethods() == 0 || d.Writes {
 			return clientjson.Shape{Kind: clientjson.Any}
@@ -96,7 +101,7 @@ func (d *Deriver) shape(t types.Type) clientjson.Shape {
 	return clientjson.Shape{Kind: clientjson.Null, Name: d.TypeName(t)}
 }
 
-// hasOwnJSON reports whether t has a marshaler or an unmarshaler, whichever counts.
+// hasOwnJSON reports whether t has a marshaler if d.Writes is set, and otherwise whether it has an unmarshaler.
 func (d *Deriver) hasOwnJSON(t types.Type) bool {
 	if d.Writes {
 		return gotypes.HasMarshaler(t)
@@ -104,8 +109,8 @@ func (d *Deriver) hasOwnJSON(t types.Type) bool {
 	return gotypes.Unmarshaler(t) != nil
 }
 
-// marshaled returns the shape of a type with MarshalJSON or MarshalText.
-func (d *Deriver) marshaled(t types.Type) clientjson.Shape {
+// marshalerShape returns the shape of a type with MarshalJSON or MarshalText.
+func (d *Deriver) marshalerShape(t types.Type) clientjson.Shape {
 	if gotypes.Marshaler(t).Name() == "MarshalText" {
 		return clientjson.Shape{Kind: clientjson.Text, Name: d.TypeName(t)}
 	}
@@ -117,18 +122,19 @@ func (d *Deriver) Unknown() clientjson.Ref {
 	return d.add(nil, clientjson.Shape{Kind: clientjson.Custom})
 }
 
-var ranges = map[types.BasicKind]candid.Kind{
+// integerKinds maps an integer type to the Candid type with the same range.
+var integerKinds = map[types.BasicKind]candid.Kind{
 	types.Int: candid.Int64, types.Int8: candid.Int8, types.Int16: candid.Int16, types.Int32: candid.Int32,
 	types.Int64: candid.Int64, types.Uint: candid.Nat64, types.Uint8: candid.Nat8, types.Uint16: candid.Nat16,
 	types.Uint32: candid.Nat32, types.Uint64: candid.Nat64, types.Uintptr: candid.Nat64,
 }
 
-func (d *Deriver) basic(t types.Type, u *types.Basic) clientjson.Shape {
+func (d *Deriver) basicShape(t types.Type, u *types.Basic) clientjson.Shape {
 	switch info := u.Info(); {
 	case info&types.IsBoolean != 0:
 		return clientjson.Shape{Kind: clientjson.Bool}
 	case info&types.IsInteger != 0:
-		return clientjson.Shape{Kind: clientjson.Integer, Range: ranges[u.Kind()], Constants: d.constants(t)}
+		return clientjson.Shape{Kind: clientjson.Integer, Range: integerKinds[u.Kind()], Constants: d.constants(t)}
 	case info&types.IsFloat != 0:
 		return clientjson.Shape{Kind: clientjson.Float}
 	case info&types.IsString != 0:

@@ -104,10 +104,10 @@ type Inner struct{ Tags []string }
 type Outer struct { *Inner; Tags int }
 type Bare struct { Inner; Tags int }`)
 
-	if s := d.object(typeOf("Outer")); len(s.Hidden) != 1 || len(s.Hidden[0]) != 1 || s.Lossy {
+	if s := d.structShape(typeOf("Outer")); len(s.Hidden) != 1 || len(s.Hidden[0]) != 1 || s.Lossy {
 		t.Errorf("got %+v, want only the pointer hidden", s)
 	}
-	if s := d.object(typeOf("Bare")); len(s.Hidden) != 1 || !s.Lossy {
+	if s := d.structShape(typeOf("Bare")); len(s.Hidden) != 1 || !s.Lossy {
 		t.Errorf("got %+v, want a doubt about the empty list", s)
 	}
 }

@@ -12,8 +12,11 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
 )
 
-// unmarshaled returns the shape of a type with UnmarshalJSON or UnmarshalText.
-func (d *Deriver) unmarshaled(t types.Type) clientjson.Shape {
+// A type with an unmarshaler may accept any JSON, whatever its structure. This file guesses that JSON from the method's
+// source, so that generated calls have a chance of being accepted.
+
+// unmarshalerShape returns the shape of a type with UnmarshalJSON or UnmarshalText.
+func (d *Deriver) unmarshalerShape(t types.Type) clientjson.Shape {
 	parser := gotypes.Unmarshaler(t)
 	s := clientjson.Shape{Kind: clientjson.Text, Name: d.TypeName(t)}
 	s.Constants, s.Guesses = d.Texts(parser)
@@ -21,7 +24,8 @@ func (d *Deriver) unmarshaled(t types.Type) clientjson.Shape {
 		s.Constants = append(s.Constants, d.constants(t)...)
 	}
 
-	// A test for null says nothing about the other inputs, and every value is null at times.
+	// The constant "null" comes from a test for JSON's null, which says nothing about the other inputs. Generated calls
+	// send null for every type anyway.
 	s.Constants = slices.DeleteFunc(s.Constants, func(text string) bool { return text == "null" })
 	if _, isDefined := t.(*types.Named); isDefined && gotypes.Unmarshaler(t.Underlying()) == nil {
 		s.Underlying = new(d.Shape(t.Underlying()))
@@ -31,15 +35,16 @@ func (d *Deriver) unmarshaled(t types.Type) clientjson.Shape {
 	}
 
 	s.Kind = clientjson.Custom
-	for _, input := range d.inputs(parser, len(s.Constants) > 0) {
+	for _, input := range d.inputTypes(parser, len(s.Constants) > 0) {
 		s.Inputs = ordered.Add(s.Inputs, d.Shape(input))
 	}
-	s.Inputs = append(s.Inputs, d.merged(s.Inputs)...)
+	s.Inputs = append(s.Inputs, d.mergedVariants(s.Inputs)...)
 	return s
 }
 
-// inputs returns the types that an UnmarshalJSON probably reads. hasTexts says that it is known to take some texts.
-func (d *Deriver) inputs(parser *types.Func, hasTexts bool) []types.Type {
+// inputTypes returns the types into which parser, an UnmarshalJSON, probably decodes its input. hasTexts says that some
+// texts for it are known.
+func (d *Deriver) inputTypes(parser *types.Func, hasTexts bool) []types.Type {
 	// The method may be promoted from an embedded field, even from an interface.
 	receiver := gotypes.Receiver(parser)
 	if receiver == nil {
@@ -53,14 +58,15 @@ func (d *Deriver) inputs(parser *types.Func, hasTexts bool) []types.Type {
 		return finder.found
 	case gotypes.IsNamed(receiver, "time", "Time"):
 		return []types.Type{receiver}
-	case receiver.TypeArgs().Len() > 0:
+	case receiver.TypeArgs().Len() > 0: // a generic wrapper, such as Optional[T] or Set[T]
 		first := receiver.TypeArgs().At(0)
 		return []types.Type{first, types.NewSlice(first), receiver.Underlying()}
-	case hasTexts && d.Declaration(parser) == nil:
+	case hasTexts && d.Declaration(parser) == nil: // a library's type of a known format
 		return nil
 	}
 
-	// A library's type may be written as itself, or as its first field, like one that wraps a sql.NullString.
+	// Otherwise the JSON may be a string, the type's own structure, or its first field, as for a type that wraps a
+	// sql.NullString.
 	guesses := []types.Type{types.Typ[types.String], receiver.Underlying()}
 	first := receiver.Underlying()
 	for gotypes.Fields(first) != nil && gotypes.Unmarshaler(first) == nil {
@@ -69,9 +75,10 @@ func (d *Deriver) inputs(parser *types.Func, hasTexts bool) []types.Type {
 	return append(guesses, first)
 }
 
-// merged returns, for an unmarshaler that reads several structs, each later one with the fields of the first. That
-// mostly names the variant.
-func (d *Deriver) merged(inputs []clientjson.Ref) (refs []clientjson.Ref) {
+// mergedVariants returns further shapes for an unmarshaler that decodes its input into several structs: each later
+// struct together with the fields of the first. The first struct usually holds a tag such as "type", which selects one
+// of the others, so valid input needs the fields of both.
+func (d *Deriver) mergedVariants(inputs []clientjson.Ref) (refs []clientjson.Ref) {
 	var head []clientjson.Field
 	for _, r := range inputs {
 		fields := slices.Clone(d.Table.Shapes[r].Fields)
@@ -91,9 +98,12 @@ func (d *Deriver) merged(inputs []clientjson.Ref) (refs []clientjson.Ref) {
 // inputFinder collects the types into which an unmarshaler, and the user's functions that it calls, decode JSON.
 type inputFinder struct {
 	Source
+	// receiver is the type that declares the unmarshaler.
 	receiver *types.Named
-	seen     map[*types.Func]bool
-	found    []types.Type
+	// seen has the functions that have been visited.
+	seen map[*types.Func]bool
+	// found has the types of the targets, in the order of the source.
+	found []types.Type
 }
 
 func (f *inputFinder) visit(fn *types.Func) {
@@ -104,31 +114,34 @@ func (f *inputFinder) visit(fn *types.Func) {
 	f.seen[fn.Origin()] = true
 
 	for call := range gosource.Nodes[*ast.CallExpr](decl) {
-		f.call(call, decl)
+		f.visitCall(call, decl)
 	}
 }
 
-func (f *inputFinder) call(e *ast.CallExpr, decl ast.Node) {
+// visitCall notes the target of e if e decodes JSON, and otherwise visits its callee. decl is the function around e.
+func (f *inputFinder) visitCall(e *ast.CallExpr, decl ast.Node) {
 	fn := f.Callee(e)
 	if fn == nil || fn.Pkg() == nil {
 		return
 	}
 
-	// Many libraries copy these functions of encoding/json, so any path with "json" counts. A false match adds a
-	// wrong input. If no call matches, inputs guesses from the receiver.
+	// Many libraries copy these functions of encoding/json, so any path with "json" counts. A false match adds a wrong
+	// input. If no call matches, inputTypes guesses from the receiver.
 	decodes := strings.Contains(fn.Pkg().Path(), "json") && (fn.Name() == "Unmarshal" || fn.Name() == "Decode")
 	if !decodes || len(e.Args) == 0 {
 		f.visit(fn)
 		return
 	}
 
+	// The target is the second argument of Unmarshal, and the only argument of Decode.
 	target := f.Info.TypeOf(e.Args[min(1, len(e.Args)-1)])
 	if pointer, ok := target.Underlying().(*types.Pointer); ok {
 		f.found = append(f.found, f.instantiated(pointer.Elem()))
 		return
 	}
 
-	// The target is an interface, which the function has set to a pointer.
+	// The target is an interface. Each pointer that the function assigns, and that fits the interface, may be its
+	// value.
 	for assignment := range gosource.Nodes[*ast.AssignStmt](decl) {
 		if len(assignment.Rhs) == 1 {
 			pointer, isPointer := f.Info.TypeOf(assignment.Rhs[0]).(*types.Pointer)
