@@ -10,24 +10,31 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// use is what a statement does with a field. The order is that of Finder.Of.
-type use int
+// useKind classifies what a statement does with a field. Reads that say more about the field's role come first, and
+// Finder.Of returns them in this order.
+type useKind int
 
 const (
-	condition use = iota
-	returned
+	// inCondition is a read in the header of an if, a for or a switch, or in a case.
+	inCondition useKind = iota
+	// inReturn is a read in a return statement.
+	inReturn
+	// otherRead is any other read.
 	otherRead
-	// bareCall is a call without a used result, which often only writes.
+	// bareCall is a use in a call whose result is not used. Such a call often only writes.
 	bareCall
-	update
+	// write is a statement that only changes the field, such as s.hits++. Finder.Of leaves it out.
+	write
 )
 
 // Finder finds the reads in one program.
 type Finder struct {
 	code *gosource.Code
-	// selectors has those outside tests that name a field, or pass through it if it is embedded.
+	// selectors has, for each field, the selectors outside tests that name the field, or pass through it if it is
+	// embedded.
 	selectors map[*types.Var][]*ast.SelectorExpr
-	types     map[string][]*types.TypeName // by name
+	// types has the user's declared types by their names, without their packages.
+	types map[string][]*types.TypeName
 }
 
 // NewFinder indexes the user's packages.
@@ -58,6 +65,7 @@ func (f *Finder) fieldsIn(e *ast.SelectorExpr) (fields []*types.Var) {
 		return nil
 	}
 
+	// For a method, the last index of the path is that of the method, and not of a field.
 	t, path := selection.Recv(), selection.Index()
 	if selection.Kind() != types.FieldVal {
 		path = path[:len(path)-1]
@@ -71,29 +79,31 @@ func (f *Finder) fieldsIn(e *ast.SelectorExpr) (fields []*types.Var) {
 }
 
 // Of returns the selectors that read the field with a name such as "Gate.scans", "pkg.Gate.scans" or "Gate.stats.hits".
-// For "Gate.cache/lru.Cache.size" they are those of Gate.cache. isKnown is false if the user declares no such field.
+// For "Gate.cache/lru.Cache.size" they are the reads of Gate.cache. isKnown is false if the user declares no such
+// field.
 //
-// The list begins with one condition and one return, since neither alone tells a statistic from state.
+// The list begins with one read in a condition and one in a return. Callers show only the first few, and neither kind
+// alone shows whether the field is a mere statistic or real state.
 func (f *Finder) Of(name string) (reads []*ast.SelectorExpr, isKnown bool) {
 	fields := f.fieldsNamed(name)
-	var byUse [update + 1][]*ast.SelectorExpr
+	var byUse [write + 1][]*ast.SelectorExpr
 	for _, field := range fields {
 		for _, e := range f.selectors[field] {
 			u := f.useOf(e, field)
-			if f.code.IsGenerated(e.Pos()) { // every field of a protobuf message has a getter
+			if f.code.IsGenerated(e.Pos()) { // ranks last: every field of a protobuf message has a getter
 				u = max(u, bareCall)
 			}
 			byUse[u] = append(byUse[u], e)
 		}
 	}
 
-	for _, u := range []use{condition, returned} {
+	for _, u := range []useKind{inCondition, inReturn} {
 		if len(byUse[u]) > 0 {
 			reads = append(reads, byUse[u][0])
 			byUse[u] = byUse[u][1:]
 		}
 	}
-	return append(reads, slices.Concat(byUse[:update]...)...), len(fields) > 0
+	return append(reads, slices.Concat(byUse[:write]...)...), len(fields) > 0
 }
 
 // fieldsNamed returns the fields that a name may mean. Without a package, it prefers a type of the root package.
@@ -104,6 +114,7 @@ func (f *Finder) fieldsNamed(name string) (fields []*types.Var) {
 		return nil
 	}
 
+	// The name may begin with a type, as in "Gate.scans".
 	for _, t := range f.types[parts[0]] {
 		field := fieldAt(t.Type(), parts[1:])
 		if field != nil && t.Parent() == f.code.Root.Types.Scope() {
@@ -111,6 +122,8 @@ func (f *Finder) fieldsNamed(name string) (fields []*types.Var) {
 		}
 		fields = append(fields, field)
 	}
+
+	// Or it may begin with a package, as in "pkg.Gate.scans".
 	for _, t := range f.types[parts[1]] {
 		if t.Pkg().Name() == parts[0] || strings.HasSuffix(t.Pkg().Path(), "/"+parts[0]) {
 			fields = append(fields, fieldAt(t.Type(), parts[2:]))
@@ -143,36 +156,37 @@ func fieldAt(t types.Type, path []string) *types.Var {
 }
 
 // useOf returns what the statement around e does with the field.
-func (f *Finder) useOf(e *ast.SelectorExpr, field *types.Var) use {
+func (f *Finder) useOf(e *ast.SelectorExpr, field *types.Var) useKind {
 	isElsewhere := func(target ast.Expr) bool { return f.selectorIn(target, field) == nil }
 	isWritten := func(target ast.Expr) bool { return f.selectorIn(target, field) == e }
 
 	statement := gosource.Around[ast.Stmt](f.code, e)
 	switch s := statement.(type) {
 	case *ast.IfStmt, *ast.ForStmt, *ast.RangeStmt, *ast.SwitchStmt, *ast.CaseClause:
-		return condition
+		return inCondition
 	case *ast.ReturnStmt:
-		return returned
+		return inReturn
 	case *ast.IncDecStmt:
 		if isWritten(s.X) {
-			return update
+			return write
 		}
 	case *ast.AssignStmt:
+		// In s.n = s.n + 1, the read only feeds the field itself, and counts as a write too.
 		if slices.ContainsFunc(s.Lhs, isWritten) || !slices.ContainsFunc(s.Lhs, isElsewhere) {
-			return update
+			return write
 		}
 	case *ast.ExprStmt:
 		if call, isCall := s.X.(*ast.CallExpr); isCall {
 			if isWritten(f.targetOf(call)) {
-				return update
+				return write
 			}
 			return bareCall
 		}
 	}
 
 	switch f.code.Parent(statement).(type) {
-	case *ast.IfStmt, *ast.SwitchStmt, *ast.TypeSwitchStmt: // it is in their header
-		return condition
+	case *ast.IfStmt, *ast.SwitchStmt, *ast.TypeSwitchStmt: // the statement is in the header, as in if x := s.n; x > 0
+		return inCondition
 	}
 	return otherRead
 }
