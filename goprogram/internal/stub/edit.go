@@ -7,12 +7,18 @@ import (
 	"slices"
 )
 
-// edit replaces the bytes from start to end of a file with text.
+// edit is a change to the text of a file. A pass of Complete collects its edits, and applies them together, so that the
+// positions of its errors stay valid.
 type edit struct {
-	start, end int
-	text       string
+	// start is the offset of the first byte to replace.
+	start int
+	// end is the offset after the last byte to replace.
+	end int
+	// text takes the place of those bytes.
+	text string
 }
 
+// replace records an edit, which the next check applies.
 func (c *completion) replace(start, end token.Pos, text string) {
 	file := c.fset.File(start)
 	c.edits[file.Name()] = append(c.edits[file.Name()], edit{file.Offset(start), file.Offset(end), text})

@@ -13,6 +13,9 @@ import (
 	"strings"
 )
 
+// The files that only the host compiles are never initialized on wasip1. This file checks that the program loses
+// nothing by that: they must have no init function, and no variable initializer with an effect.
+
 // pureCalls are the functions and types whose call changes nothing that other code can read.
 var pureCalls = strings.Fields(`cap complex imag len make max min new real
 	errors.New fmt.Errorf fmt.Sprintf os.FileMode os.Getenv os.Getpagesize os.Getpid reflect.TypeOf regexp.MustCompile
@@ -22,7 +25,7 @@ var pureCalls = strings.Fields(`cap complex imag len make max min new real
 	unsafe.Alignof unsafe.Offsetof unsafe.Pointer unsafe.Sizeof`)
 
 // CheckOmitted returns an error if the initialization of the omitted files may affect other code. kept has the other
-// files of their package. The check has no types, so it takes any call that it does not know for an effect.
+// files of their package. The check has no types, so it assumes that any call which it does not know has an effect.
 func CheckOmitted(omitted, kept map[string][]byte) error {
 	sources := map[string][]byte{}
 	maps.Copy(sources, kept)
@@ -48,9 +51,11 @@ func CheckOmitted(omitted, kept map[string][]byte) error {
 	return nil
 }
 
-// declarations maps the names in a package's scope to whether they are types.
+// declarations maps the names in a package's scope to whether they are types. The call of a type is a conversion, which
+// has no effect.
 type declarations map[string]bool
 
+// add adds the top-level names of file.
 func (d declarations) add(file *ast.File) {
 	ast.Inspect(file, func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -65,7 +70,7 @@ func (d declarations) add(file *ast.File) {
 				d[name.Name] = false
 			}
 		case *ast.TypeSpec:
-			// If the platforms disagree, the name must not pass for a type.
+			// If a name is a type on one platform and something else on the other, it must not count as a type.
 			isType, seen := d[n.Name.Name]
 			d[n.Name.Name] = isType || !seen
 		}
@@ -87,7 +92,7 @@ func (d declarations) firstEffect(file *ast.File) (pos token.Pos, cause string) 
 				pos, cause = n.Pos(), "an init function"
 			}
 			return false
-		case *ast.FuncLit:
+		case *ast.FuncLit: // its body runs only if it is called
 			return false
 		case *ast.GenDecl:
 			return n.Tok == token.VAR

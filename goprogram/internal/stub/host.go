@@ -12,7 +12,10 @@ import (
 	"strings"
 )
 
-// hostPrefix begins the names of the files that stand for the host's.
+// The declarations that wasip1 lacks are usually in files that only the host compiles, such as mmap_unix.go. This file
+// adds a stub of each such file: its types and constants, and its functions with bodies that trap.
+
+// hostPrefix begins the names of the stubs.
 const hostPrefix = "lockstep_host_"
 
 func (c *completion) isHostFile(pos token.Pos) bool {
@@ -28,21 +31,23 @@ func (c *completion) addHostFiles() error {
 		if err != nil {
 			return err
 		}
-		file.Decls = slices.DeleteFunc(file.Decls, func(decl ast.Decl) bool { return !c.adopt(decl) })
+		file.Decls = slices.DeleteFunc(file.Decls, func(decl ast.Decl) bool { return !c.stubHostDecl(decl) })
 
 		var out bytes.Buffer
 		if err := printer.Fprint(&out, fset, file); err != nil {
 			return err
 		}
-		// An ending such as _linux.go would be a constraint too.
+
+		// A name that ends like _linux.go would be a build constraint too.
 		c.sources[hostPrefix+strings.ReplaceAll(strings.TrimSuffix(name, ".go"), ".", "_")+"_stub.go"] = out.Bytes()
 	}
 	return nil
 }
 
-// adopt changes a declaration of the host into its stand-in, and reports whether the package needs that.
-func (c *completion) adopt(decl ast.Decl) bool {
+// stubHostDecl changes a declaration of a host file into its stub, and reports whether the package needs the stub.
+func (c *completion) stubHostDecl(decl ast.Decl) bool {
 	if fn, ok := decl.(*ast.FuncDecl); ok {
+		// The printer writes an identifier's name as it is, so one identifier can hold the whole statement.
 		call := ast.NewIdent("panic(" + trap(c.funcName(fn)) + ")")
 		results := fn.Type.Results
 		if isTerminalCheck(fn.Name.Name) && fn.Recv == nil && results.NumFields() == 1 &&
@@ -53,15 +58,18 @@ func (c *completion) adopt(decl ast.Decl) bool {
 		return !c.hasFunc(fn)
 	}
 
-	// A variable may get its value from code that does not run here. CheckOmitted has found no effect in that code.
+	// Variables are dropped, since one may get its value from code that does not run on wasip1. CheckOmitted has found
+	// no effect in that code.
 	group := decl.(*ast.GenDecl)
 	group.Specs = slices.DeleteFunc(group.Specs, func(spec ast.Spec) bool {
-		return group.Tok == token.VAR || !c.adoptSpec(spec)
+		return group.Tok == token.VAR || !c.stubHostSpec(spec)
 	})
 	return len(group.Specs) > 0
 }
 
-func (c *completion) adoptSpec(spec ast.Spec) bool {
+// stubHostSpec reports whether the stub keeps spec: an import that exists on wasip1, a type that wasip1 lacks, or any
+// constant. It renames a constant that wasip1 declares too to _.
+func (c *completion) stubHostSpec(spec ast.Spec) bool {
 	switch spec := spec.(type) {
 	case *ast.ImportSpec:
 		path, _ := strconv.Unquote(spec.Path.Value) // it has been parsed
@@ -79,7 +87,8 @@ func (c *completion) adoptSpec(spec ast.Spec) bool {
 	return true
 }
 
-// hasFunc reports whether the files for wasip1 declare the function or method fn, or do without it.
+// hasFunc reports whether the files for wasip1 declare the function or method fn. An init function counts as declared,
+// since it must get no stub.
 func (c *completion) hasFunc(fn *ast.FuncDecl) bool {
 	name := fn.Name.Name
 	if fn.Recv == nil {

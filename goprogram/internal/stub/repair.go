@@ -11,7 +11,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 )
 
-// repair removes the code that has the error e, and reports whether it could.
+// repair removes the code that has the type error e, and reports whether it could. It removes the smallest part that it
+// can: the rest of a block, an import, a constant or variable, or a whole declaration. The removal may cause further
+// errors, which the next pass repairs.
 func (c *completion) repair(e types.Error) bool {
 	path := c.enclosing(e.Pos)
 	if len(path) < 2 {
@@ -21,18 +23,20 @@ func (c *completion) repair(e types.Error) bool {
 		c.replace(use.Pos(), use.End(), "(func(...interface{}) bool { return false })")
 		return true
 	}
-	name := c.culprit(e, path)
+	name := c.trapSubject(e, path)
 
+	// The innermost block, import or top-level value around the error is repaired.
 	for i, n := range slices.Backward(path) {
 		if rest := statementsFrom(n, e.Pos); rest != nil {
-			c.cut(rest, name)
+			c.replaceWithTrap(rest, name)
 			return true
 		}
 
 		switch n := n.(type) {
 		case *ast.ImportSpec:
+			// An import whose uses were removed becomes blank, so that its package is still initialized.
 			c.replace(n.Pos(), n.End(), "_ "+n.Path.Value)
-			return followUp.MatchString(e.Msg)
+			return unusedError.MatchString(e.Msg)
 		case *ast.ValueSpec:
 			if i == 2 { // below the file and its declaration
 				c.removeValue(path[1].(*ast.GenDecl), n, name)
@@ -46,7 +50,8 @@ func (c *completion) repair(e types.Error) bool {
 		return c.removeDeclaration(path)
 	}
 
-	// What remains is a type or a signature.
+	// The error is in a type or a signature. An empty struct can stand for a missing type, but not for an array's
+	// length.
 	if use := undefinedName(e, path); use != nil && !isArrayLength(use, path) {
 		c.replace(use.Pos(), use.End(), missingType)
 		return true
@@ -54,8 +59,8 @@ func (c *completion) repair(e types.Error) bool {
 	return c.isHostFile(e.Pos) && c.removeDeclaration(path)
 }
 
-// isTerminalCheck reports whether a function, which may be qualified, tells a logger to use colors. The answer is known:
-// a replica has no terminal.
+// isTerminalCheck reports whether name, which may be qualified, is a function by which a logger decides whether to use
+// colors. Such a function need not trap, since the answer is known: a replica has no terminal.
 func isTerminalCheck(name string) bool {
 	name = name[strings.LastIndex(name, ".")+1:]
 	return strings.EqualFold(name, "IsTerminal") || name == "IsCygwinTerminal"
@@ -81,8 +86,9 @@ func (c *completion) enclosing(pos token.Pos) (path []ast.Node) {
 	return path
 }
 
-// culprit returns the name that a trap in the place of the error e reports.
-func (c *completion) culprit(e types.Error, path []ast.Node) string {
+// trapSubject returns the words by which a trap in the place of the error e names what is missing, such as
+// "syscall.Flock in example.com/db.Open".
+func (c *completion) trapSubject(e types.Error, path []ast.Node) string {
 	place := c.Path
 	if fn, ok := path[1].(*ast.FuncDecl); ok {
 		place = c.funcName(fn)
@@ -116,8 +122,9 @@ func statementsFrom(n ast.Node, pos token.Pos) []ast.Stmt {
 	return list[i:]
 }
 
-// cut replaces the last statements of a block with a trap. The earlier variables that they used remain in use.
-func (c *completion) cut(statements []ast.Stmt, name string) {
+// replaceWithTrap replaces the last statements of a block with a trap that reports name. It keeps a use of each earlier
+// local variable that they have used, which the compiler would otherwise refuse as unused.
+func (c *completion) replaceWithTrap(statements []ast.Stmt, name string) {
 	start, end := statements[0].Pos(), statements[len(statements)-1].End()
 	var uses []string
 	for _, s := range statements {
@@ -130,11 +137,13 @@ func (c *completion) cut(statements []ast.Stmt, name string) {
 			}
 		}
 	}
+
 	c.replace(start, end, strings.Join(append(uses, "panic("+trap(name)+")"), "; "))
 }
 
 // removeValue removes the constants or variables of spec, so that the statements that use them get errors in turn.
 func (c *completion) removeValue(group *ast.GenDecl, spec *ast.ValueSpec, name string) {
+	// Dropping an initializer with an effect would change the program silently, so the initialization traps instead.
 	if group.Tok == token.VAR && slices.ContainsFunc(spec.Values, c.mayHaveEffect) {
 		c.replace(spec.Pos(), spec.End(), "_ = "+trap(name))
 		return
@@ -156,11 +165,11 @@ func (c *completion) mayHaveEffect(e ast.Expr) (found bool) {
 		if call, ok := n.(*ast.CallExpr); ok {
 			switch callee := c.info.Uses[gosource.NameOf(call.Fun)].(type) {
 			case *types.Func:
-				found = found || callee.Pkg() != nil && !c.IsStandard(callee.Pkg().Path())
+				found = found || (callee.Pkg() != nil && !c.IsStandard(callee.Pkg().Path()))
 			case *types.Var:
 				found = true
 			case nil: // a name that is missing, or an expression
-				found = found || !c.info.Types[call.Fun].IsType() && !c.isStandardName(call.Fun)
+				found = found || (!c.info.Types[call.Fun].IsType() && !c.isStandardName(call.Fun))
 			}
 		}
 		_, isLiteral := n.(*ast.FuncLit)
@@ -191,6 +200,7 @@ func undefinedName(e types.Error, path []ast.Node) ast.Node {
 	return path[len(path)-1]
 }
 
+// isArrayLength reports whether use lies in the length of an array type on path.
 func isArrayLength(use ast.Node, path []ast.Node) bool {
 	return slices.ContainsFunc(path, func(n ast.Node) bool {
 		array, ok := n.(*ast.ArrayType)

@@ -19,9 +19,14 @@ import (
 
 // Package is a package that does not compile for wasip1.
 type Package struct {
-	Path, Name string
-	// Files has the contents of the files for wasip1 by name, and HostFiles those that only the host compiles.
-	Files, HostFiles map[string][]byte
+	// Path is the import path.
+	Path string
+	// Name is the name in the package clause.
+	Name string
+	// Files has the contents of the files that wasip1 compiles, by name.
+	Files map[string][]byte
+	// HostFiles has the contents of the files that only the host compiles, by name.
+	HostFiles map[string][]byte
 	// HasAssembly is set if there are assembly files for wasip1, so that a function needs no body.
 	HasAssembly bool
 	// Importer returns packages as they are on wasip1. It must fail for a package that this one may not import.
@@ -30,7 +35,7 @@ type Package struct {
 	IsStandard func(path string) bool
 }
 
-// Patch is what makes a Package compile.
+// Patch has the files with which a Package compiles for wasip1.
 type Patch struct {
 	// Files has all files of the package by name.
 	Files map[string][]byte
@@ -40,8 +45,11 @@ type Patch struct {
 
 // The names that a patch adds to a package.
 const (
-	trapFile    = "lockstep_missing.go"
-	trapFunc    = "lockstepMissing"
+	// trapFile is the file that declares the other two names.
+	trapFile = "lockstep_missing.go"
+	// trapFunc is the function that traps with a text.
+	trapFunc = "lockstepMissing"
+	// missingType is an empty struct that takes the place of an undefined type.
 	missingType = "lockstepMissingType"
 )
 
@@ -63,7 +71,8 @@ func trap(name string) string {
 	return trapFunc + "(" + strconv.Quote(callresult.MissingTrap(name)) + ")"
 }
 
-// maxPasses bounds the repairs, each of which may cause errors in the code that uses what it has removed.
+// maxPasses limits the passes of type check and repair. One pass is not enough, since a repair may cause errors in the
+// code that uses what it has removed.
 const maxPasses = 100
 
 // Complete returns the patch for p. It fails if p has an error that is not caused by something missing, or if
@@ -75,6 +84,7 @@ func Complete(p Package) (*Patch, error) {
 		return nil, err
 	}
 
+	// The missing names are collected before the host's declarations hide them.
 	missing := c.addBodies()
 	for _, e := range c.errors {
 		if name := missingName(e); name != "" {
@@ -84,6 +94,7 @@ func Complete(p Package) (*Patch, error) {
 	if len(missing) == 0 && len(p.Files) > 0 {
 		return nil, errors.New("nothing is missing in it")
 	}
+
 	if err := CheckOmitted(p.HostFiles, p.Files); err != nil {
 		return nil, fmt.Errorf("%w, which would not run on wasip1", err)
 	}
@@ -101,8 +112,9 @@ func Complete(p Package) (*Patch, error) {
 		}
 
 		for _, e := range c.errors {
-			// Later passes also have the errors that the repairs have caused.
-			isOther := pass == 0 && !c.isHostFile(e.Pos) && missingName(e) == "" && !followUp.MatchString(e.Msg)
+			// In the first pass, any other error in a file for wasip1 is a real mistake. Later passes also have the
+			// errors that the repairs have caused, which may be of any kind.
+			isOther := pass == 0 && !c.isHostFile(e.Pos) && missingName(e) == "" && !unusedError.MatchString(e.Msg)
 			if isOther || !c.repair(e) {
 				return nil, fmt.Errorf("this is no missing declaration: %w", e)
 			}
@@ -111,12 +123,13 @@ func Complete(p Package) (*Patch, error) {
 	return nil, fmt.Errorf("too much depends on what is missing: %w", c.errors[0])
 }
 
-// The type checker has no exported error codes. missingError matches the errors for a name that does not exist, and
-// followUp those that such an error may cause.
+// The type checker has no exported error codes, so its errors are recognized by their texts.
 var (
+	// missingError matches the errors for a name that does not exist.
 	missingError = regexp.MustCompile(`^undefined: ([\pL\pN_.]+)|^undefined array length (\S+)|` +
 		`(\.[\pL\pN_]+) undefined \(|\(missing method ([\pL\pN_]+)\)|^unknown field (\S+)`)
-	followUp = regexp.MustCompile(`and not used`)
+	// unusedError matches the errors for an unused import or variable, which a missing name may cause.
+	unusedError = regexp.MustCompile(`and not used`)
 )
 
 // missingName returns the name whose absence is the error e, or "".
@@ -131,10 +144,12 @@ func missingName(e types.Error) string {
 // completion holds the state of one call to Complete.
 type completion struct {
 	Package
+	// sources has the current text of each file of the patch, by name.
 	sources map[string][]byte
-	// edits are the changes to each of the sources since the last check, whose results follow.
+	// edits has the changes to each of the sources since the last check.
 	edits map[string][]edit
 
+	// The remaining fields are the results of the last check.
 	fset   *token.FileSet
 	files  map[string]*ast.File
 	types  *types.Package
@@ -164,7 +179,7 @@ func (c *completion) check() error {
 	c.errors = nil
 	c.info = &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}}
 	config := types.Config{Importer: c.Importer, Sizes: gosource.Sizes, Error: func(err error) {
-		if e := err.(types.Error); !strings.HasPrefix(e.Msg, "\t") { // those continue the error before
+		if e := err.(types.Error); !strings.HasPrefix(e.Msg, "\t") { // an indented text continues the previous error
 			c.errors = append(c.errors, e)
 		}
 	}}
@@ -172,7 +187,8 @@ func (c *completion) check() error {
 	return nil
 }
 
-// addBodies completes the functions that the host implements in assembly, and returns their names.
+// addBodies gives a body that traps to each function that only the host implements in assembly, and returns their
+// names.
 func (c *completion) addBodies() (names []string) {
 	for name, text := range c.Files {
 		for _, decl := range c.files[name].Decls {
