@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 )
 
@@ -18,8 +19,10 @@ type Constants = hints.Constants
 const (
 	// constantsMetadata names the private metadata section that has a module's Constants as JSON.
 	constantsMetadata = hints.ConstantsMetadata
-	// A module has at most maxConstants of each kind, and no string of more than maxStringBytes.
-	maxConstants, maxStringBytes = 1024, 64
+	// maxConstants limits the number of integers, and the number of strings, in one Constants.
+	maxConstants = 1024
+	// maxStringBytes is the length of the longest string that is kept.
+	maxStringBytes = 64
 )
 
 // ConstantsOf returns the constants of a built package. Other modules have none.
@@ -29,18 +32,20 @@ func ConstantsOf(p *wasmprogram.Program) Constants {
 }
 
 // constants returns the values of the constant expressions in the user's packages, beginning with the root.
-func (s *source) constants() (c Constants) {
+func constants(code *gosource.Code) (c Constants) {
 	visit := func(n ast.Node) bool {
-		if call, ok := n.(*ast.CallExpr); ok && s.makesMessage(call) {
+		if call, ok := n.(*ast.CallExpr); ok && createsError(code, call) {
 			return false
 		}
-		if e, ok := n.(ast.Expr); ok && s.Info.Types[e].Value != nil {
-			addValue(&c, s.Info.Types[e].Value)
+		if e, ok := n.(ast.Expr); ok && code.Info.Types[e].Value != nil {
+			addValue(&c, code.Info.Types[e].Value)
 			return false
 		}
 		return true
 	}
-	for _, p := range slices.Backward(s.Users) {
+
+	// The root package comes first, so that the limit drops the constants of its dependencies.
+	for _, p := range slices.Backward(code.Users) {
 		for _, file := range p.Files {
 			ast.Inspect(file, visit)
 		}
@@ -48,13 +53,16 @@ func (s *source) constants() (c Constants) {
 	return c
 }
 
-// makesMessage reports whether call creates an error, whose text no argument is compared with. It knows only
-// the standard library, so the messages of other libraries become constants, which are useless but harmless.
-func (s *source) makesMessage(call *ast.CallExpr) bool {
-	name := s.CalleeName(call)
+// createsError reports whether call creates an error. The constants in such a call are messages, with which no argument
+// is compared. It knows only the standard library, so the messages of other libraries become constants, which are
+// useless but harmless.
+func createsError(code *gosource.Code, call *ast.CallExpr) bool {
+	name := code.CalleeName(call)
 	return name == "errors.New" || name == "fmt.Errorf"
 }
 
+// addValue adds v to c if it is an integer or a string that is worth trying as an argument. An unsigned integer above
+// the range of int64 keeps its bits.
 func addValue(c *Constants, v constant.Value) {
 	switch v.Kind() {
 	case constant.Int:
@@ -72,6 +80,7 @@ func addValue(c *Constants, v constant.Value) {
 	}
 }
 
+// addConstant appends v to list, unless list has it already or is full.
 func addConstant[T comparable](list []T, v T) []T {
 	if len(list) == maxConstants || slices.Contains(list, v) {
 		return list
@@ -80,7 +89,7 @@ func addConstant[T comparable](list []T, v T) []T {
 }
 
 // constantsSection returns the contents of the section constantsMetadata.
-func (s *source) constantsSection() string {
-	text, _ := json.Marshal(s.constants()) // integers and strings always marshal
+func constantsSection(code *gosource.Code) string {
+	text, _ := json.Marshal(constants(code)) // integers and strings always marshal
 	return string(text)
 }

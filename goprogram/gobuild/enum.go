@@ -5,6 +5,7 @@ import (
 	"go/types"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
@@ -13,11 +14,11 @@ import (
 // maxEnumNames limits the constants of one type that a module names.
 const maxEnumNames = 1024
 
-// enums returns the names of the constants of each integer type that a variable, field, parameter or result of the
-// user's has.
-func (s *source) enums() hints.Enums {
+// enums returns the names of the constants of each enumeration, so that a value can be shown by its name. It covers the
+// integer types that occur in a variable, field, parameter or result of the user's code.
+func enums(code *gosource.Code) hints.Enums {
 	var declared []types.Type
-	for _, o := range s.Info.Defs {
+	for _, o := range code.Info.Defs {
 		switch o := o.(type) {
 		case *types.Var:
 			declared = append(declared, types.Unalias(o.Type()))
@@ -28,12 +29,13 @@ func (s *source) enums() hints.Enums {
 		}
 	}
 
-	// The user's fields are among the variables, and those of libraries do not count.
+	// The closure enters elements and keys, but no fields: the user's fields are in declared already, and the fields of
+	// libraries do not count.
 	withoutFields := func(t types.Type) []types.Type { return gotypes.Parts(t)[len(gotypes.Fields(t)):] }
 	all := hints.Enums{}
 	for _, t := range ordered.Closure(withoutFields, declared...) {
 		if named, ok := t.(*types.Named); ok && gotypes.IsEnum(named) {
-			if names := s.constantNames(named); len(names) > 0 {
+			if names := constantNames(code, named); len(names) > 0 {
 				all[gotypes.QualifiedName(named)] = names
 			}
 		}
@@ -41,10 +43,11 @@ func (s *source) enums() hints.Enums {
 	return all
 }
 
-// constantNames returns the names of the constants of type t by their values. Of two equal ones, the first counts.
-func (s *source) constantNames(t *types.Named) map[string]string {
-	constants := s.ConstantsOf(t)
-	position := func(c *types.Const) int { return s.Fset.Position(c.Pos()).Line }
+// constantNames returns the names of the constants of type t by their values. Of two constants with the same value, the
+// one on the earlier line wins.
+func constantNames(code *gosource.Code, t *types.Named) map[string]string {
+	constants := code.ConstantsOf(t)
+	position := func(c *types.Const) int { return code.Fset.Position(c.Pos()).Line }
 	slices.SortStableFunc(constants, func(a, b *types.Const) int { return cmp.Compare(position(a), position(b)) })
 
 	names := map[string]string{}

@@ -9,13 +9,14 @@ import (
 	"slices"
 )
 
-// The go command imports no package main. So one with a raft.FSM gets another name, and its func main never runs.
+// The generated main package imports the user's, and the go command refuses an import of package main. So a package
+// main with a raft.FSM gets another name, and its func main never runs.
 
-// renamedMain is that name. It keeps the columns of the source, and is the same for all versions of a program, whose
-// saved state has the names of types.
+// renamedMain is the new name. It is as long as "main", so the columns of the source stay. It must be the same for all
+// versions of a program, since the saved state of an upgrade has the names of types.
 const renamedMain = "Main"
 
-// renameMain renames the root package for the analysis, if it needs that.
+// renameMain renames the root package for the analysis, if it is a package main with a raft.FSM.
 func (s *source) renameMain() {
 	if s.fsm != nil && s.Root.Name == "main" {
 		s.Root.Name = renamedMain
@@ -24,22 +25,22 @@ func (s *source) renameMain() {
 }
 
 // withRenamedMain returns an overlay in which all files of a renamed package have its new name.
-func (s *source) withRenamedMain(files overlay) (_ overlay, err error) {
-	if s.fsm == nil || s.Root.Name != renamedMain {
+func (l *linker) withRenamedMain(files overlay) (_ overlay, err error) {
+	if !l.isFSM || l.Root.Name != renamedMain {
 		return files, nil
 	}
 
 	// The go command compares the package clauses of test files too.
 	files = maps.Clone(files)
-	for _, path := range TestFiles(s.Root.Dir) {
+	for _, path := range TestFiles(l.Root.Dir) {
 		files[path] = []byte("package " + renamedMain + "\n")
 	}
 
-	for _, name := range append(slices.Clone(s.Root.GoFiles), filepath.Base(s.adapterPath())) {
-		path := filepath.Join(s.Root.Dir, name)
+	for _, name := range append(slices.Clone(l.Root.GoFiles), filepath.Base(adapterPath(l.Code))) {
+		path := filepath.Join(l.Root.Dir, name)
 		text, replaced := files[path]
 		if !replaced {
-			if text, err = s.settings.readFile(path); err != nil {
+			if text, err = l.settings.readFile(path); err != nil {
 				return nil, err
 			}
 		}

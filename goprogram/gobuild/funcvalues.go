@@ -8,25 +8,30 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// funcValue is a function that is used as a value.
+// funcValue is a function that the program uses as a value, as in `f := s.flush`. The analysis of timers (timerwalk.go)
+// takes such functions for the possible targets of an indirect call.
 type funcValue struct {
+	// signature is the type of the value.
 	signature types.Type
-	// body is nil unless the function is the user's.
+	// body is nil unless the user's code declares the function.
 	body *ast.BlockStmt
-	// isWait is set for a library's method Wait.
+	// isWait is set for a library's method Wait, which is assumed to block.
 	isWait bool
 }
 
-// mayBe reports whether f may have the type t.
-func (f funcValue) mayBe(t *types.Signature) bool {
+// mayHaveType reports whether f may have the type t.
+func (f funcValue) mayHaveType(t *types.Signature) bool {
 	own, isFunc := f.signature.(*types.Signature)
 	return isFunc && gotypes.HaveAlikeParts(own, t)
 }
 
-func (s *source) funcValues() (values []funcValue) {
-	for e := range gosource.Nodes[ast.Expr](s.Decls()...) {
-		values = append(values, s.foreignResults(e)...)
-		switch parent := s.Parent(e).(type) {
+// funcValues returns the function literals and named functions that the user's code uses without calling them, and the
+// functions that it gets from libraries.
+func funcValues(code *gosource.Code) (values []funcValue) {
+	for e := range gosource.Nodes[ast.Expr](code.Decls()...) {
+		values = append(values, libraryFuncResults(code, e)...)
+
+		switch parent := code.Parent(e).(type) {
 		case *ast.SelectorExpr: // the whole selector is the value
 			continue
 		case *ast.CallExpr:
@@ -35,14 +40,14 @@ func (s *source) funcValues() (values []funcValue) {
 			}
 		}
 
-		value, fn := funcValue{signature: s.Info.TypeOf(e)}, s.FuncOf(e)
+		value, fn := funcValue{signature: code.Info.TypeOf(e)}, code.FuncOf(e)
 		switch literal, isLiteral := e.(*ast.FuncLit); {
 		case isLiteral:
 			value.body = literal.Body
 		case fn == nil || value.signature == nil:
 			continue
-		case s.FuncDecl(fn) != nil:
-			value.body = s.FuncDecl(fn).Body
+		case code.FuncDecl(fn) != nil:
+			value.body = code.FuncDecl(fn).Body
 		default:
 			value.isWait = fn.Name() == "Wait"
 		}
@@ -51,10 +56,11 @@ func (s *source) funcValues() (values []funcValue) {
 	return values
 }
 
-// foreignResults returns the functions that e gets from code that is not the user's, such as a context.CancelFunc.
-func (s *source) foreignResults(e ast.Expr) (values []funcValue) {
-	fn := s.Callee(e)
-	if fn == nil || s.FuncDecl(fn) != nil {
+// libraryFuncResults returns the results of e that are functions, if e calls a function whose body is not in the user's
+// code. An example is a context.CancelFunc.
+func libraryFuncResults(code *gosource.Code, e ast.Expr) (values []funcValue) {
+	fn := code.Callee(e)
+	if fn == nil || code.FuncDecl(fn) != nil {
 		return nil
 	}
 

@@ -17,37 +17,38 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// addJSON adds the files that let the module take calls in JSON.
-func (s *source) addJSON(files overlay, p *program) {
-	guest := s.Root.ImportPath + "/" + mainDir + "/guest"
-	dir := filepath.Join(s.Root.Dir, mainDir)
-	used := s.jsonTypesOf(p)
-	files[filepath.Join(dir, "jsoncalls.go")] = fmt.Appendf(nil, jsonCallsTemplate, LanguageVersion, guest,
+// addJSON adds the files that let the module take calls in JSON, as well as in Candid. The support for JSON values and
+// for protobuf messages is linked only if the program's signatures need it.
+func (g *generator) addJSON(p *program) {
+	guest := g.Root.ImportPath + "/" + mainDir + "/guest"
+	dir := filepath.Join(g.Root.Dir, mainDir)
+	used := jsonTypesOf(g.Code, p)
+	g.files[filepath.Join(dir, "jsoncalls.go")] = fmt.Appendf(nil, jsonCallsTemplate, LanguageVersion, guest,
 		guest+"/jsoncall", guest+"/storedarg", used.texts, metadata.ExamplesExport, metadata.InspectExport)
 	if p.hasJSONValues {
-		files[filepath.Join(dir, "jsonvalues.go")] = fmt.Appendf(nil, jsonValuesTemplate, LanguageVersion,
+		g.files[filepath.Join(dir, "jsonvalues.go")] = fmt.Appendf(nil, jsonValuesTemplate, LanguageVersion,
 			guest+"/jsoncall")
 	}
 
 	switch {
 	case !used.hasMessages:
-	case s.hasProtojson():
-		files[filepath.Join(dir, "protocalls.go")] = fmt.Appendf(nil, protoCallsTemplate, LanguageVersion,
+	case hasProtojson(g.Code):
+		g.files[filepath.Join(dir, "protocalls.go")] = fmt.Appendf(nil, protoCallsTemplate, LanguageVersion,
 			guest+"/protocall")
 	default:
-		files[filepath.Join(dir, "protocalls.go")] = fmt.Appendf(nil, noProtojsonTemplate, LanguageVersion,
+		g.files[filepath.Join(dir, "protocalls.go")] = fmt.Appendf(nil, noProtojsonTemplate, LanguageVersion,
 			guest+"/jsoncall")
 	}
 }
 
-// addJSONDraws gives a module without JSON the random numbers and map orders of the replicas' module, whose failures
-// it replays. Package encoding/json calls time.ParseDuration. The linker then keeps that function's map of
-// units, and making a map draws a random number.
-func (s *source) addJSONDraws(files overlay) {
-	files[filepath.Join(s.Root.Dir, mainDir, "jsondraws.go")] = []byte(LanguageVersion + jsonDrawsFile)
+// addRandomAlignment gives a module without JSON the same random numbers and map orders as the module with JSON, whose
+// failures on replicas it replays. Package encoding/json calls time.ParseDuration. The linker then keeps that
+// function's map of units, and creating a map consumes a random number. So this module calls the function too.
+func (g *generator) addRandomAlignment() {
+	g.files[filepath.Join(g.Root.Dir, mainDir, "jsondraws.go")] = []byte(LanguageVersion + randomAlignmentFile)
 }
 
-const jsonDrawsFile = `package main
+const randomAlignmentFile = `package main
 
 import "time"
 
@@ -98,27 +99,30 @@ func init() { jsonCodec.Messages = jsoncall.NoProtojson{} }
 `
 
 // hasProtojson reports whether the build can import protojson. A vendor directory has it only if the user's code does.
-func (s *source) hasProtojson() bool {
-	i := slices.IndexFunc(s.All, func(l *gosource.Listed) bool {
+func hasProtojson(code *gosource.Code) bool {
+	i := slices.IndexFunc(code.All, func(l *gosource.Listed) bool {
 		return l.ImportPath == "google.golang.org/protobuf/proto"
 	})
-	if i < 0 || !s.CanImport(s.All[i].ImportPath) {
+	if i < 0 || !code.CanImport(code.All[i].ImportPath) {
 		return false
 	}
-	_, err := os.Stat(filepath.Join(s.All[i].Dir, "../encoding/protojson"))
+	_, err := os.Stat(filepath.Join(code.All[i].Dir, "../encoding/protojson"))
 	return err == nil
 }
 
 // jsonTypes describes the types in the signatures of a program's New and methods.
 type jsonTypes struct {
-	*source
-	seen        map[*types.Named]bool
+	*gosource.Code
+	// seen has the defined types that have been visited.
+	seen map[*types.Named]bool
+	// hasMessages is set if a signature may hold a protobuf message, which needs protojson.
 	hasMessages bool
-	texts       []string // that their unmarshalers are likely to accept
+	// texts has the texts that the types' unmarshalers are likely to accept.
+	texts []string
 }
 
-func (s *source) jsonTypesOf(p *program) *jsonTypes {
-	j := &jsonTypes{source: s, seen: map[*types.Named]bool{}}
+func jsonTypesOf(code *gosource.Code, p *program) *jsonTypes {
+	j := &jsonTypes{Code: code, seen: map[*types.Named]bool{}}
 	for _, v := range p.constructorParams() {
 		j.visit(v.Type())
 	}
@@ -132,7 +136,7 @@ func (s *source) jsonTypesOf(p *program) *jsonTypes {
 		}
 
 		// An interface may hold any message.
-		if returnsAny(m.fn) && s.hasProtojson() {
+		if returnsAny(m.fn) && hasProtojson(code) {
 			j.hasMessages = true
 		}
 	}
@@ -145,6 +149,7 @@ func (s *source) jsonTypesOf(p *program) *jsonTypes {
 	return j
 }
 
+// visit notes the unmarshalers and protobuf messages in t, and in the parts of t that JSON has.
 func (j *jsonTypes) visit(t types.Type) {
 	if named, ok := types.Unalias(t).(*types.Named); ok {
 		if j.seen[named] || gotypes.IsNamed(named, "time", "Time") {
@@ -153,7 +158,7 @@ func (j *jsonTypes) visit(t types.Type) {
 		j.seen[named] = true
 		for _, name := range []string{"UnmarshalJSON", "UnmarshalText"} {
 			if method := gotypes.Method(t, name); method != nil {
-				j.texts = ordered.Add(j.texts, j.parserExamples(method)...)
+				j.texts = ordered.Add(j.texts, parserExamples(j.Code, method)...)
 			}
 		}
 	}
@@ -174,8 +179,9 @@ func (j *jsonTypes) visit(t types.Type) {
 	}
 }
 
-// tagsComment returns the end of the definition of t, in the form that candid.Type.GoField reads. It lists the names in
-// json tags that one field has, and that differ from its name by more than case and underscores.
+// tagsComment returns the comment that ends the Candid definition of the struct t, or "". It maps names in json tags to
+// Candid fields, in the form that candid.Type.GoField reads. It omits a name that several fields have, and one that
+// differs from its field's name only by case and underscores.
 func tagsComment(t types.Type) string {
 	s, isStruct := t.Underlying().(*types.Struct)
 	if !isStruct {

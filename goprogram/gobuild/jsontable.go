@@ -4,24 +4,26 @@ import (
 	"go/types"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/goprogram/gosource"
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/goprogram/internal/derive"
 	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
 	"github.com/lockstep-raft/lockstep/goprogram/module/contract"
 )
 
-func (s *source) newDeriver() *derive.Deriver {
-	return &derive.Deriver{Code: s.Code, Texts: s.parserTexts}
+// Real clients send JSON, while a search generates Candid. This file describes the JSON of a program's methods for two
+// readers: tests that generate calls in JSON (package clientjson), and the check that an upgrade breaks no client
+// (package contract).
+
+func newDeriver(code *gosource.Code) *derive.Deriver {
+	texts := func(parser types.Object) (suggested, guesses []string) { return parserTexts(code, parser) }
+	return &derive.Deriver{Code: code, Texts: texts}
 }
 
 // jsonTable describes the methods for which a call in JSON can differ from one in Candid. It returns nil if there are
-// none, and for a raft.FSM, whose clients are those of its own Raft.
-func (s *source) jsonTable(p *program) *clientjson.Table {
-	if s.fsm != nil {
-		return nil
-	}
-
-	d := s.newDeriver()
+// none.
+func jsonTable(code *gosource.Code, p *program) *clientjson.Table {
+	d := newDeriver(code)
 	d.Table.Methods = map[string]*clientjson.Method{}
 	for _, m := range p.methods {
 		params := gotypes.Params(m.fn)
@@ -30,6 +32,7 @@ func (s *source) jsonTable(p *program) *clientjson.Table {
 			continue
 		}
 
+		// A call differs if JSON cannot encode some result, or gives a parameter other values than Candid does.
 		results, _ := gotypes.Results(m.fn)
 		differs := slices.ContainsFunc(results, derive.MayFailToMarshal)
 		described := new(clientjson.Method)
@@ -37,9 +40,10 @@ func (s *source) jsonTable(p *program) *clientjson.Table {
 			shape := d.Shape(v.Type())
 			described.Params = append(described.Params, shape)
 
-			// A decoder takes nil as it takes no bytes.
+			// Only JSON can send nil for a []byte. That makes no difference if the method decodes the bytes as a
+			// command.
 			isDecoded := p.commands[m.name] != nil && d.Table.Shapes[shape].Kind == clientjson.Bytes
-			differs = differs || !isDecoded && !d.Table.IsPlain(shape)
+			differs = differs || (!isDecoded && !d.Table.IsPlain(shape))
 		}
 		if differs {
 			d.Table.Methods[m.name] = described
@@ -52,11 +56,11 @@ func (s *source) jsonTable(p *program) *clientjson.Table {
 	return &d.Table
 }
 
-// newNeedsJSON reports whether a parameter of New is other than a bool, integer or string without an unmarshaler. The
-// constructor of a raft.FSM takes only constants, which the build reads too.
-func (s *source) newNeedsJSON(p *program) bool {
-	d := s.newDeriver()
-	return s.fsm == nil && slices.ContainsFunc(p.constructorParams(), func(v *types.Var) bool {
+// newNeedsJSON reports whether the module must decode the JSON argument of New itself. That is so unless each parameter
+// is a bool, an integer or a string without an unmarshaler, which JSON and Candid give alike.
+func newNeedsJSON(code *gosource.Code, p *program) bool {
+	d := newDeriver(code)
+	return slices.ContainsFunc(p.constructorParams(), func(v *types.Var) bool {
 		if gotypes.HoldsMessage(v.Type()) {
 			return true
 		}
@@ -66,9 +70,10 @@ func (s *source) newNeedsJSON(p *program) bool {
 	})
 }
 
-// contractSection returns the contents of contract.Section.
-func (s *source) contractSection(p *program) string {
-	sent, received := s.newDeriver(), s.newDeriver()
+// contractSection returns the contents of contract.Section: the JSON that clients send and receive, and the errors that
+// they can match.
+func contractSection(code *gosource.Code, p *program) string {
+	sent, received := newDeriver(code), newDeriver(code)
 	received.Writes = true
 	sent.Table.Methods = map[string]*clientjson.Method{}
 	received.Table.Methods = map[string]*clientjson.Method{}
@@ -86,17 +91,18 @@ func (s *source) contractSection(p *program) string {
 		received.Table.Methods[m.name] = describeValues(received, results)
 	}
 
-	errorTypes := s.newDeriver()
-	errorTypes.Writes = true
-	errorTypes.Table.Methods = map[string]*clientjson.Method{}
-	for _, e := range s.errorTypes() {
+	// The table of errors lists each error type like a method with one value.
+	errorShapes := newDeriver(code)
+	errorShapes.Writes = true
+	errorShapes.Table.Methods = map[string]*clientjson.Method{}
+	for _, e := range errorTypes(code) {
 		if e.obstacle == "" {
-			errorTypes.Table.Methods[e.key()] = describeValues(errorTypes, []types.Type{e.Type()})
+			errorShapes.Table.Methods[e.key()] = describeValues(errorShapes, []types.Type{e.Type()})
 		}
 	}
 
-	tables := contract.Tables{Sent: &sent.Table, Received: &received.Table, ErrorTypes: &errorTypes.Table}
-	for _, e := range s.sentinels() {
+	tables := contract.Tables{Sent: &sent.Table, Received: &received.Table, ErrorTypes: &errorShapes.Table}
+	for _, e := range sentinels(code) {
 		tables.Sentinels = append(tables.Sentinels, e.Label)
 	}
 	return tables.Encode()

@@ -10,6 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
+// The Go code for a protobuf oneof is an interface, with one wrapper struct for each case. Reflection cannot list the
+// types that implement an interface, so the build finds the cases in the source and registers them with package guest.
+
 // hasOpaqueFields reports whether a message hides its data behind accessors, as those of the opaque API do.
 func hasOpaqueFields(s *types.Struct) bool {
 	for i := range s.NumFields() {
@@ -21,9 +24,9 @@ func hasOpaqueFields(s *types.Struct) bool {
 	return false
 }
 
-// oneofCases returns the structs that stand for the cases of a protobuf oneof, and makes them known to the module. It
-// returns nil if t is not the interface of a oneof, or if the main package cannot name its cases.
-func (s *source) oneofCases(t types.Type) (cases []*types.Named) {
+// oneofCases returns the structs that stand for the cases of a protobuf oneof, and adds them to c.oneofs, which the
+// module registers. It returns nil if t is not the interface of a oneof, or if the main package cannot name its cases.
+func (c *typeClassifier) oneofCases(t types.Type) (cases []*types.Named) {
 	// The generator names the interface isMessage_Field, and gives it a method of the same name.
 	named, isNamed := types.Unalias(t).(*types.Named)
 	oneof, isInterface := t.Underlying().(*types.Interface)
@@ -36,9 +39,9 @@ func (s *source) oneofCases(t types.Type) (cases []*types.Named) {
 		return nil
 	}
 
-	// A package that is imported only indirectly is incomplete until then.
-	pkg, err := s.Importer.Import(named.Obj().Pkg().Path())
-	if err != nil || !s.CanImport(pkg.Path()) {
+	// The scope of a package that the user imports only indirectly is incomplete until it is imported here.
+	pkg, err := c.Importer.Import(named.Obj().Pkg().Path())
+	if err != nil || !c.CanImport(pkg.Path()) {
 		return nil
 	}
 	for _, name := range pkg.Scope().Names() {
@@ -54,15 +57,15 @@ func (s *source) oneofCases(t types.Type) (cases []*types.Named) {
 		cases = append(cases, wrapper)
 	}
 
-	s.oneofs = ordered.Add(s.oneofs, cases...)
+	c.oneofs = ordered.Add(c.oneofs, cases...)
 	return cases
 }
 
-// oneofFile returns the file of the main package that lists s.oneofs.
-func (s *source) oneofFile(guestPath string) []byte {
+// oneofFile returns the file of the main package that lists the cases of oneofs.
+func oneofFile(oneofs []*types.Named, guestPath string) []byte {
 	var names imports
 	var list strings.Builder
-	for _, c := range s.oneofs {
+	for _, c := range oneofs {
 		fmt.Fprintf(&list, "(*%s.%s)(nil), ", names.of(c.Obj().Pkg().Path()), c.Obj().Name())
 	}
 	guest := names.of(guestPath)

@@ -10,22 +10,25 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
+// Twins are instances of a program that get the same calls, but differ in map order, random numbers or the clock. A
+// search compares them to find nondeterminism. This file adds what a module needs for that, under Options.Twins.
+
 // addTwins adds the file that links package twin into the module, and exports the program's own snapshots.
-func (s *source) addTwins(files overlay, p *program) {
-	if !s.settings.isSupported() { // the hooks assume the signatures of the runtime's functions
+func (g *generator) addTwins(p *program) {
+	if !g.settings.isSupported() { // the hooks assume the signatures of the runtime's functions
 		return
 	}
 
-	guest := s.Root.ImportPath + "/" + mainDir + "/guest"
-	dir := filepath.Join(s.Root.Dir, mainDir)
+	guest := g.Root.ImportPath + "/" + mainDir + "/guest"
+	dir := filepath.Join(g.Root.Dir, mainDir)
 	link := fmt.Appendf(nil, twinsTemplate, LanguageVersion, guest, guest+"/twin")
-	files[filepath.Join(dir, "twins.go")] = s.appendKeepReply(link, p)
+	g.files[filepath.Join(dir, "twins.go")] = g.appendKeepReply(link, p)
 	if p.pair.snapshot != nil {
-		files[filepath.Join(dir, "snapshots.go")] = fmt.Appendf(nil, snapshotsTemplate, LanguageVersion,
+		g.files[filepath.Join(dir, "snapshots.go")] = fmt.Appendf(nil, snapshotsTemplate, LanguageVersion,
 			guest, guest+"/twin", metadata.SnapshotExport, metadata.RestoreExport)
 	}
-	if s.fsm != nil {
-		files[filepath.Join(dir, "snapshots.go")] = fmt.Appendf(nil, fsmSnapshotsTemplate, LanguageVersion,
+	if g.fsm != nil {
+		g.files[filepath.Join(dir, "snapshots.go")] = fmt.Appendf(nil, fsmSnapshotsTemplate, LanguageVersion,
 			guest, guest+"/twin", metadata.BeginSnapshotExport, metadata.SnapshotExport, metadata.RestoreExport)
 	}
 }
@@ -103,23 +106,27 @@ func ownRestore() {
 }
 `
 
-// finishTwins redirects the calls in a module that was linked with addTwins, and adds the section that describes it.
-func (s *source) finishTwins(wasm []byte, p *program) []byte {
-	t := metadata.Twins{Local: p.local, Own: s.ownPaths(), Partial: s.partialMethods(p), Pair: p.pair.snapshot != nil}
-	t.Streams = t.Pair && p.pair.streams(p.pair.restore)
-	if s.fsm != nil {
-		t.Pair, t.Streams = true, true
-		t.PersistLocks = s.fsm.PersistLocks()
-		if failure := recovered(func() { t.ServerFields = s.fsm.ServerFields() }); failure != nil {
-			s.warn(s.fsm.Apply.Pos(), "the analysis of the server's fields has failed (%v)", failure)
+// finishTwins redirects the calls in a module that was linked with addTwins, and appends metadata.TwinsSection.
+func (a *annotator) finishTwins(wasm []byte, p *program) []byte {
+	t := metadata.Twins{Local: p.local, Own: userPackagePaths(a.Code), Partial: a.classifier.partialMethods(p),
+		Pair: p.pair.snapshot != nil}
+	t.Streams = t.Pair && p.pair.usesStream(p.pair.restore)
+	if a.fsm != nil {
+		// Every raft.FSM has Snapshot and Restore, and its Restore takes a reader.
+		t.Pair = true
+		t.Streams = true
+		t.PersistLocks = a.fsm.PersistLocks()
+		if failure := catchPanic(func() { t.ServerFields = a.fsm.ServerFields() }); failure != nil {
+			a.warn(a.fsm.Apply.Pos(), "the analysis of the server's fields has failed (%v)", failure)
 		}
 	} else {
-		s.describeOtherFSMs(&t, p)
+		a.describeOtherFSMs(&t, p)
 	}
+
 	if fn := p.pair.mismatch; fn != nil {
 		t.Mismatch = fn.Name() + strings.TrimPrefix(types.TypeString(fn.Type(), (*types.Package).Name), "func")
 	}
-	for _, l := range s.All {
+	for _, l := range a.All {
 		if !l.Standard && !l.IsUsers() {
 			t.Libraries = append(t.Libraries, l.ImportPath)
 		}
@@ -129,9 +136,10 @@ func (s *source) finishTwins(wasm []byte, p *program) []byte {
 	return appendSection(wasm, metadata.TwinsSection, t.Encode())
 }
 
-// describeOtherFSMs adds the machines in the package of an ordinary program, which may be only their server.
-func (s *source) describeOtherFSMs(t *metadata.Twins, p *program) {
-	machines := s.fsmSource().Candidates()
+// describeOtherFSMs adds to t the raft.FSM types in the package of an ordinary program. The program may be only the
+// server around such a machine, and the search can then advise the user to test the machine instead.
+func (a *annotator) describeOtherFSMs(t *metadata.Twins, p *program) {
+	machines := a.fsmSource.Candidates()
 	if machines == nil {
 		return
 	}
@@ -139,7 +147,7 @@ func (s *source) describeOtherFSMs(t *metadata.Twins, p *program) {
 		t.OtherFSMs = append(t.OtherFSMs, m.Name())
 	}
 
-	if failure := recovered(func() {
+	if failure := catchPanic(func() {
 		for _, m := range p.methods {
 			if m.kind == update && machines[0].IsProposer(m.fn) {
 				t.Proposers = append(t.Proposers, m.name)
@@ -147,16 +155,16 @@ func (s *source) describeOtherFSMs(t *metadata.Twins, p *program) {
 		}
 		t.Outline = machines[0].NativeAdvice()
 	}); failure != nil {
-		s.warn(machines[0].Type.Obj().Pos(), "the analysis of the machine's server has failed (%v)", failure)
+		a.warn(machines[0].Type.Obj().Pos(), "the analysis of the machine's server has failed (%v)", failure)
 	}
 }
 
-// appendPair adds the section that keeps generated calls away from the program's own snapshots, if it has any.
-// For a raft.FSM, it keeps them from skipping indexes.
-func (s *source) appendPair(wasm []byte, p *program) []byte {
-	names := p.withheld(p.pair.has)
-	if s.fsm != nil {
-		names = p.withheld(func(m method) bool { return m.fn == skipToIndex })
+// appendExcludedMethods appends the section that lists the methods which generated calls leave out: the program's own
+// Snapshot and Restore or, for a raft.FSM, the update that skips log indexes.
+func (a *annotator) appendExcludedMethods(wasm []byte, p *program) []byte {
+	names := p.excludedMethods(p.pair.contains)
+	if a.fsm != nil {
+		names = p.excludedMethods(func(m method) bool { return m.fn == skipToIndex })
 	}
 	if names != nil {
 		return appendSection(wasm, wasmprogram.PrivateSection+metadata.PairMetadata, strings.Join(names, "\n"))
