@@ -20,8 +20,8 @@ func (s *State) Argument() (argument []byte, err error) {
 	s.begin(Options{Steps: openSteps})
 	var found bool
 	err = catchFailure(func() {
-		for at := s.word(s.module + moduleVariables*wordSize); at < s.staticEnd && !found; at += wordSize {
-			if object := s.word(at); object >= s.staticEnd && object < s.size() && object%wordSize == 0 {
+		for at := s.runtime.variablesStart(); at < s.sections.staticEnd && !found; at += wordSize {
+			if object := s.mem.word(at); s.runtime.isInHeap(object) && object%wordSize == 0 {
 				_ = catchUnreadable(func() { argument, found = s.argumentIn(object) })
 			}
 		}
@@ -36,15 +36,15 @@ func (s *State) argumentIn(baseline uint64) (argument []byte, found bool) {
 	const sliceBytes = 3 * wordSize
 	for slice := baseline; slice < baseline+baselineWords*wordSize; slice += wordSize {
 		root := slice + sliceBytes
-		if s.word(root) != s.root.t.at || s.word(root+wordSize) != s.word(s.root.at) {
+		if s.mem.word(root) != s.root.t.at || s.mem.word(root+wordSize) != s.mem.word(s.root.at) {
 			continue
 		}
 
-		data, length := s.word(slice), s.word(slice+wordSize)
+		data, length := s.mem.word(slice), s.mem.word(slice+wordSize)
 		if length == 0 || length > maxArgumentBytes {
 			continue
 		}
-		if b := s.bytes(data, length); bytes.HasPrefix(b, []byte("DIDL")) || codec.IsStored(b) {
+		if b := s.mem.bytes(data, length); bytes.HasPrefix(b, []byte("DIDL")) || codec.IsStored(b) {
 			return bytes.Clone(b), true
 		}
 	}

@@ -11,13 +11,13 @@ import (
 //
 // The order in a heap follows that of the insertions. Only the names of the methods are checked, not that order, which
 // errs towards a warning for a stack or a queue that has them too.
-func (s *State) isHeap(t *goType) bool {
+func (sc *shapeClassifier) isHeap(t *goType) bool {
 	isNamedSlice := t.kind == reflect.Slice && !strings.HasPrefix(t.name, "[]")
-	return isNamedSlice && s.hasHeapMethods(t)
+	return isNamedSlice && sc.hasHeapMethods(t)
 }
 
-func (s *State) hasHeapMethods(t *goType) bool {
-	return s.declaresPair(t, "Push", "Pop") && s.declaresPair(t, "Less", "Swap")
+func (sc *shapeClassifier) hasHeapMethods(t *goType) bool {
+	return sc.types.declaresPair(t, "Push", "Pop") && sc.types.declaresPair(t, "Less", "Swap")
 }
 
 // heapField is the field in which a struct keeps the elements of a heap.
@@ -34,66 +34,55 @@ type heapField struct {
 // that is called a heap and holds a function to order them. Otherwise it returns nil.
 //
 // The name finds the heaps that do without package heap. It errs towards a warning, as isHeap does.
-func (s *State) heapFieldOf(t *goType) *heapField {
+func (sc *shapeClassifier) heapFieldOf(t *goType) *heapField {
 	name, _, _ := strings.Cut(t.name, "[")
 	isCalledHeap := !t.shape.own && strings.HasSuffix(strings.ToLower(name), "heap")
-	_, hasOrder := s.onlyField(t, reflect.Func)
-	if !s.hasHeapMethods(t) && !(isCalledHeap && hasOrder) {
+	_, hasOrder := sc.types.onlyField(t, reflect.Func)
+	if !sc.hasHeapMethods(t) && !(isCalledHeap && hasOrder) {
 		return nil
 	}
 
-	f, found := s.onlyField(t, reflect.Slice)
+	f, found := sc.types.onlyField(t, reflect.Slice)
 	h := &heapField{name: f.name}
-	if list, ok := s.onlyField(t, reflect.Pointer); !found && ok && isCalledHeap { // as in github.com/emirpasic/gods
-		f, found = s.onlyField(s.elem(s.typeAt(list.typeAt)), reflect.Slice)
+	if list, ok := sc.types.onlyField(t, reflect.Pointer); !found && ok && isCalledHeap {
+		// as in github.com/emirpasic/gods
+		f, found = sc.types.onlyField(sc.types.elem(sc.types.typeAt(list.typeAt)), reflect.Slice)
 		h = &heapField{name: list.name, indirect: true, offset: f.offset}
 	}
 	if !found {
 		return nil
 	}
 
-	h.slice = new(*s.typeAt(f.typeAt))
+	h.slice = new(*sc.types.typeAt(f.typeAt))
 	h.slice.shape = &shape{heap: true}
-	s.markHeapElements(h.slice)
+	sc.markHeapElements(h.slice)
 	return h
 }
 
-// onlyField returns the field of a kind, if t has exactly one.
-func (s *State) onlyField(t *goType, kind reflect.Kind) (only structField, ok bool) {
-	n := 0
-	for _, f := range t.fields {
-		if s.typeAt(f.typeAt).kind == kind {
-			only = f
-			n++
-		}
-	}
-	return only, n == 1
-}
-
-func (s *State) markHeapElements(heap *goType) {
-	elem := s.elem(heap)
+func (sc *shapeClassifier) markHeapElements(heap *goType) {
+	elem := sc.types.elem(heap)
 	if elem.kind == reflect.Pointer {
-		elem = s.elem(elem)
+		elem = sc.types.elem(elem)
 	}
-	s.shapeOf(elem).inHeap = true
+	sc.shapeOf(elem).inHeap = true
 }
 
 // exposeHeap makes the field h among the fields of a struct read as a heap.
-func (s *State) exposeHeap(fields []namedValue, h *heapField) {
+func (tv *twinViewer) exposeHeap(fields []namedValue, h *heapField) {
 	for i, f := range fields {
 		switch {
 		case f.name != h.name:
 		case !h.indirect:
 			fields[i].t = h.slice
-		case s.word(f.at) != 0:
-			fields[i].value = value{h.slice, s.word(f.at) + h.offset}
+		case tv.mem.word(f.at) != 0:
+			fields[i].value = value{h.slice, tv.mem.word(f.at) + h.offset}
 		}
 	}
 }
 
 // sortedView returns the view of a slice with its elements in the order of their texts.
-func (s *State) sortedView(slice value) view {
-	w := s.slice(slice)
+func (tv *twinViewer) sortedView(slice value) view {
+	w := tv.containers.slice(slice)
 	if w.each == nil {
 		return w
 	}
@@ -102,16 +91,16 @@ func (s *State) sortedView(slice value) view {
 	return view{form: listForm, each: func(yield func(_, elem value) bool) {
 		var elements []entry
 		for _, elem := range each {
-			if s.matching && s.shapeOf(slice.t).heap { // an element may lead back to the heap
+			if tv.views.matching && tv.shapes.shapeOf(slice.t).heap { // an element may lead back to the heap
 				break
 			}
-			elements = append(elements, entry{s.matchText(elem, tieLimits), elem})
+			elements = append(elements, entry{tv.format.matchText(elem, tieLimits), elem})
 		}
 		slices.SortStableFunc(elements, func(a, b entry) int {
 			if a.key != b.key {
 				return cmp.Compare(a.key, b.key)
 			}
-			return cmp.Compare(s.heapIndex(a.elem), s.heapIndex(b.elem)) // it may be data, and the texts omit it
+			return cmp.Compare(tv.heapIndex(a.elem), tv.heapIndex(b.elem)) // it may be data, and the texts omit it
 		})
 		for _, e := range elements {
 			if !yield(value{}, e.elem) {

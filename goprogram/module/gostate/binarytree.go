@@ -23,14 +23,14 @@ type treeNode struct {
 //
 // The nodes of a doubly linked list have two links too, so these must be an array or be named like left and right.
 // Other names err towards a violation. A tree whose shape is data, such as an expression, errs towards a warning.
-func (s *State) treeLinks(t *goType) (n treeNode, ok bool) {
-	isLink := func(field *goType) bool { return field.kind == reflect.Pointer && s.elem(field).at == t.at }
+func (sc *shapeClassifier) treeLinks(t *goType) (n treeNode, ok bool) {
+	isLink := func(field *goType) bool { return field.kind == reflect.Pointer && sc.types.elem(field).at == t.at }
 	var left, right bool
 	var rest []structField
 
 	for _, f := range t.fields {
-		switch field := s.typeAt(f.typeAt); {
-		case field.kind == reflect.Array && s.part(field, 2) == 2 && isLink(s.elem(field)):
+		switch field := sc.types.typeAt(f.typeAt); {
+		case field.kind == reflect.Array && sc.types.part(field, 2) == 2 && isLink(sc.types.elem(field)):
 			n.left, n.right = f.offset, f.offset+wordSize
 			left, right = true, true
 		case isLink(field) && library.LeftName.MatchString(f.name):
@@ -39,7 +39,7 @@ func (s *State) treeLinks(t *goType) (n treeNode, ok bool) {
 			n.right, right = f.offset, true
 		case isLink(field) && library.ParentName.MatchString(f.name):
 			n.parent, n.hasParent = f.offset, true
-		case s.isLocal(t, f.name), !t.shape.own && mayBalance(f.name, field):
+		case sc.isLocal(t, f.name), !t.shape.own && mayBalance(f.name, field):
 			if isNumber(field) {
 				n.excused = append(n.excused, f)
 			}
@@ -67,14 +67,14 @@ func isNumber(t *goType) bool { return scalarSizes[t.kind] != 0 }
 
 // treeView returns the view of the whole tree that a node belongs to: its elements in order. If nothing tells the nodes
 // apart, as in a trie, then the paths to them are the tree's data, and are compared too.
-func (s *State) treeView(node value, n *treeNode) view {
-	root := s.rootOf(node.at, n)
+func (tv *twinViewer) treeView(node value, n *treeNode) view {
+	root := tv.rootOf(node.at, n)
 	w := view{form: listForm, each: func(yield func(_, elem value) bool) {
 		// Leaves may point to a sentinel, which points to itself.
 		seen := map[uint64]bool{0: true}
 		var pending []uint64
-		for at := root; ; at = s.word(at + n.right) {
-			for ; !seen[at]; at = s.word(at + n.left) {
+		for at := root; ; at = tv.mem.word(at + n.right) {
+			for ; !seen[at]; at = tv.mem.word(at + n.left) {
 				seen[at], pending = true, append(pending, at)
 			}
 			if len(pending) == 0 {
@@ -88,18 +88,18 @@ func (s *State) treeView(node value, n *treeNode) view {
 	}}
 
 	// The text of an element may lead back to its tree.
-	if !s.matching && s.nodesAreAlike(w, n) {
-		w.detail = s.linksText(root, n)
+	if !tv.views.matching && tv.nodesAreAlike(w, n) {
+		w.detail = tv.linksText(root, n)
 	}
 	return w
 }
 
 // rootOf returns the root of the tree that has a node, as far as links to parents show it.
-func (s *State) rootOf(node uint64, n *treeNode) uint64 {
+func (tv *twinViewer) rootOf(node uint64, n *treeNode) uint64 {
 	seen := map[uint64]bool{0: true}
-	for n.hasParent && !seen[s.word(node+n.parent)] {
-		parent := s.word(node + n.parent)
-		if s.word(parent+n.left) != node && s.word(parent+n.right) != node {
+	for n.hasParent && !seen[tv.mem.word(node+n.parent)] {
+		parent := tv.mem.word(node + n.parent)
+		if tv.mem.word(parent+n.left) != node && tv.mem.word(parent+n.right) != node {
 			break
 		}
 		seen[node] = true
@@ -110,12 +110,12 @@ func (s *State) rootOf(node uint64, n *treeNode) uint64 {
 
 // nodesAreAlike reports whether a tree has several nodes, and all read the same. Excused numbers count: the priorities
 // of a treap explain its shape even if all of its keys are equal.
-func (s *State) nodesAreAlike(tree view, n *treeNode) bool {
+func (tv *twinViewer) nodesAreAlike(tree view, n *treeNode) bool {
 	first, nodes := "", 0
 	for _, node := range tree.each {
-		text := s.matchText(node, tieLimits)
+		text := tv.format.matchText(node, tieLimits)
 		for _, f := range n.excused {
-			text += " " + s.scalar(value{s.typeAt(f.typeAt), node.at + f.offset})
+			text += " " + tv.scalars.scalar(value{tv.types.typeAt(f.typeAt), node.at + f.offset})
 		}
 
 		if nodes == 0 {
@@ -133,13 +133,13 @@ func (s *State) nodesAreAlike(tree view, n *treeNode) bool {
 const maxLinksText = 48
 
 // linksText describes the shape of a tree by the links of each node, level by level: "links LR L - -".
-func (s *State) linksText(root uint64, n *treeNode) string {
+func (tv *twinViewer) linksText(root uint64, n *treeNode) string {
 	text := []byte("links")
 	seen := map[uint64]bool{0: true, root: true}
 	for queue := []uint64{root}; len(queue) > 0; queue = queue[1:] {
 		links := ""
 		for side, offset := range []uint64{n.left, n.right} {
-			if child := s.word(queue[0] + offset); !seen[child] {
+			if child := tv.mem.word(queue[0] + offset); !seen[child] {
 				seen[child] = true
 				queue = append(queue, child)
 				links += "LR"[side : side+1]

@@ -20,22 +20,23 @@ type bTreeNode struct {
 }
 
 // bTreeFields returns the description of t, or nil if it cannot be the node of a B-tree.
-func (s *State) bTreeFields(t *goType, own bool) *bTreeNode {
+func (sc *shapeClassifier) bTreeFields(t *goType, own bool) *bTreeNode {
 	isChildren := func(field *goType) bool {
 		if field.kind == reflect.Pointer {
-			field = s.elem(field)
+			field = sc.types.elem(field)
 		}
-		return field.kind == reflect.Slice && s.elem(field).kind == reflect.Pointer && s.elem(s.elem(field)).at == t.at
+		return field.kind == reflect.Slice && sc.types.elem(field).kind == reflect.Pointer &&
+			sc.types.elem(sc.types.elem(field)).at == t.at
 	}
 
 	var n bTreeNode
 	lists := 0
 	for i, f := range t.fields {
-		switch field := s.typeAt(f.typeAt); {
+		switch field := sc.types.typeAt(f.typeAt); {
 		case isChildren(field):
 			n.children = f
 			lists++
-		case s.isLocal(t, f.name) || s.isTagged(t, i):
+		case sc.isLocal(t, f.name) || sc.types.isTagged(t, i):
 		case !own && f.name == "isoid", t.pkg == "github.com/tidwall/btree" && f.name == "cow":
 			// That library notes which copy of a tree may change a node.
 		case field.kind == reflect.Slice:
@@ -52,7 +53,8 @@ func (s *State) bTreeFields(t *goType, own bool) *bTreeNode {
 
 // bTree is a tree that is being read.
 type bTree struct {
-	*State
+	mem   *reader
+	types *typeReader
 	*bTreeNode
 	root value
 	// leafDepth is that of all leaves. The root has the depth 1.
@@ -67,9 +69,9 @@ type bTree struct {
 const asInRoot formulas = 0b11
 
 // readBTree returns the tree below a node, or nil if it is no B-tree.
-func (s *State) readBTree(root value) *bTree {
-	n := s.shapeOf(root.t).bTree
-	t := &bTree{State: s, bTreeNode: n, root: root, items: make([][]value, len(n.items)),
+func (tv *twinViewer) readBTree(root value) *bTree {
+	n := tv.shapes.shapeOf(root.t).bTree
+	t := &bTree{mem: tv.mem, types: tv.types, bTreeNode: n, root: root, items: make([][]value, len(n.items)),
 		others: slices.Repeat([]formulas{^formulas(0)}, len(n.others))}
 	if _, ok := t.read(root.at, 0, 1); !ok {
 		return nil
@@ -82,13 +84,13 @@ func (t *bTree) read(node, parent uint64, depth int) (total uint64, ok bool) {
 	if node == 0 || depth > maxTreeDepth {
 		return 0, false
 	}
-	length := func(slice uint64) uint64 { return t.word(slice + wordSize) }
+	length := func(slice uint64) uint64 { return t.mem.word(slice + wordSize) }
 	fields := t.bTreeNode.items
 	n := length(node + fields[0].offset)
 
 	list, children := node+t.children.offset, uint64(0)
-	if t.typeAt(t.children.typeAt).kind == reflect.Pointer {
-		list = t.word(list)
+	if t.types.typeAt(t.children.typeAt).kind == reflect.Pointer {
+		list = t.mem.word(list)
 	}
 	if list != 0 {
 		children = length(list)
@@ -105,26 +107,26 @@ func (t *bTree) read(node, parent uint64, depth int) (total uint64, ok bool) {
 
 	total = n
 	for i := uint64(0); i <= n; i++ {
-		t.spend(pageSteps)
+		t.mem.spend(pageSteps)
 		if isInner {
-			below, ok := t.read(t.word(t.word(list)+i*wordSize), node, depth+1)
+			below, ok := t.read(t.mem.word(t.mem.word(list)+i*wordSize), node, depth+1)
 			if !ok {
 				return 0, false
 			}
 			total += below
 		}
 		for j := 0; j < len(fields) && i < n; j++ {
-			elem := t.elem(t.typeAt(fields[j].typeAt))
-			t.items[j] = append(t.items[j], value{elem, t.word(node+fields[j].offset) + i*elem.size})
+			elem := t.types.elem(t.types.typeAt(fields[j].typeAt))
+			t.items[j] = append(t.items[j], value{elem, t.mem.word(node+fields[j].offset) + i*elem.size})
 		}
 	}
 
 	for i, f := range t.bTreeNode.others {
-		v := value{t.typeAt(f.typeAt), node + f.offset}
-		is := func(x uint64) bool { return isNumber(v.t) && t.integer(v) == int64(x) }
+		v := value{t.types.typeAt(f.typeAt), node + f.offset}
+		is := func(x uint64) bool { return isNumber(v.t) && t.mem.integer(v) == int64(x) }
 		t.others[i] &= formulasOf(
-			bytes.Equal(t.bytes(v.at, v.t.size), t.bytes(t.root.at+f.offset, v.t.size)),
-			v.t.kind == reflect.Pointer && (parent == 0 || t.word(v.at) == parent),
+			bytes.Equal(t.mem.bytes(v.at, v.t.size), t.mem.bytes(t.root.at+f.offset, v.t.size)),
+			v.t.kind == reflect.Pointer && (parent == 0 || t.mem.word(v.at) == parent),
 			is(n), is(total), is(1-min(children, 1)), is(min(children, 1)))
 	}
 	return total, !slices.Contains(t.others, 0)
@@ -134,7 +136,7 @@ func (t *bTree) read(node, parent uint64, depth int) (total uint64, ok bool) {
 func (t *bTree) rest() view {
 	w := view{form: recordForm, derived: map[string]formulas{}}
 	for i, f := range t.bTreeNode.others {
-		w.fields = append(w.fields, namedValue{f.name, value{t.typeAt(f.typeAt), t.root.at + f.offset}})
+		w.fields = append(w.fields, namedValue{f.name, value{t.types.typeAt(f.typeAt), t.root.at + f.offset}})
 		w.derived[f.name] = t.others[i] &^ asInRoot
 	}
 	return w
@@ -155,7 +157,7 @@ func (c *comparison) compareBTrees(before, after view) bool {
 	if before.bTree.t == nil || after.bTree.t == nil {
 		return false
 	}
-	a, b := c.a.readBTree(before.bTree), c.b.readBTree(after.bTree)
+	a, b := c.a.twinViews.readBTree(before.bTree), c.b.twinViews.readBTree(after.bTree)
 	if a == nil || b == nil || a.leafDepth == 1 && b.leafDepth == 1 { // two leaves have no layout
 		return false
 	}

@@ -40,10 +40,11 @@ func (s *State) Census() (c Census, err error) {
 	s.begin(Options{Steps: openSteps})
 	err = catchFailure(func() {
 		var objects, saved uint64
-		c, objects, saved = s.countSpans()
+		c, objects, saved = s.runtime.countSpans()
 
 		// An object that all elements share is counted for a part of the samples, and so far too often.
-		sampled := (&plainCounter{State: s, seen: map[uint64]bool{}}).count(s.root, censusValues, censusDepth)
+		counter := &plainCounter{mem: &s.mem, types: &s.types, containers: &s.containers, seen: map[uint64]bool{}}
+		sampled := counter.count(s.root, censusValues, censusDepth)
 		c.PlainObjects = uint64(min(sampled.objects, float64(objects-c.PointerObjects)))
 		c.Bytes -= savedTwice(c, saved, sampled.text)
 		c.PlainValues = uint64(min(sampled.values, float64(c.Bytes-c.PointerBytes)))
@@ -60,32 +61,32 @@ func savedTwice(c Census, saved uint64, text float64) uint64 {
 }
 
 // countSpans returns the allocator's counters, the number of all objects, and the bytes of a saved form among them.
-func (s *State) countSpans() (c Census, objects, saved uint64) {
-	if s.spans = s.findSpans(); len(s.spans) == 0 {
+func (r *runtimeReader) countSpans() (c Census, objects, saved uint64) {
+	if r.spans = r.findSpans(); len(r.spans) == 0 {
 		fail("the memory has no list of the heap's spans")
 	}
-	for i := range s.spanCount {
-		span := s.word(s.spanList + i*wordSize)
-		if s.uint(span+spanState, 1) != spanInUse {
+	for i := range r.spanCount {
+		span := r.mem.word(r.spanList + i*wordSize)
+		if r.mem.uint(span+spanState, 1) != spanInUse {
 			continue
 		}
 
-		n := s.uint(span+spanAllocated, 2)
-		bytes := n * s.word(span+spanObjectSize)
+		n := r.mem.uint(span+spanAllocated, 2)
+		bytes := n * r.mem.word(span+spanObjectSize)
 		objects += n
 		c.Bytes += bytes
-		if hasPointers := s.uint(span+spanClass, 1)&1 == 0; hasPointers {
+		if hasPointers := r.mem.uint(span+spanClass, 1)&1 == 0; hasPointers {
 			c.PointerObjects += n
 			c.PointerBytes += bytes
-		} else if bytes >= leastSavedBytes && s.isSavedForm(s.word(span+spanStart)) {
+		} else if bytes >= leastSavedBytes && r.isSavedForm(r.mem.word(span+spanStart)) {
 			saved += bytes
 		}
 	}
 	return c, objects, saved
 }
 
-func (s *State) isSavedForm(at uint64) bool {
-	_, err := state.ReadHeader(s.bytes(at, savedPrefix))
+func (r *runtimeReader) isSavedForm(at uint64) bool {
+	_, err := state.ReadHeader(r.mem.bytes(at, savedPrefix))
 	return !errors.Is(err, state.ErrNoState)
 }
 
@@ -94,8 +95,10 @@ type plainData struct{ objects, values, text float64 }
 
 // plainCounter estimates plainData from samples.
 type plainCounter struct {
-	*State
-	seen map[uint64]bool // the addresses of the objects that were counted
+	mem        *reader
+	types      *typeReader
+	containers *containerReader
+	seen       map[uint64]bool // the addresses of the objects that were counted
 }
 
 // count estimates the data without pointers that v leads to. It visits at most about budget values.
@@ -122,50 +125,50 @@ func (s *plainCounter) open(v value) (direct plainData, parts []value, total uin
 	switch v.t.kind {
 	case reflect.Struct:
 		for _, f := range v.t.fields {
-			if t := s.typeAt(f.typeAt); t.pointers {
+			if t := s.types.typeAt(f.typeAt); t.pointers {
 				parts = append(parts, value{t, v.at + f.offset})
 			}
 		}
 		return direct, parts, uint64(len(parts))
 	case reflect.String:
-		return plainData{text: float64(s.word(v.at + wordSize))}, nil, 0
+		return plainData{text: float64(s.mem.word(v.at + wordSize))}, nil, 0
 	case reflect.Interface:
-		return direct, []value{s.dynamic(v)}, 1
+		return direct, []value{s.types.dynamic(v)}, 1
 	case reflect.Array:
-		n := s.part(v.t, 2)
-		return direct, sampleOf(s.elem(v.t), v.at, n), n
+		n := s.types.part(v.t, 2)
+		return direct, sampleOf(s.types.elem(v.t), v.at, n), n
 	case reflect.Pointer, reflect.Slice, reflect.Map:
 	default:
 		return direct, nil, 0
 	}
 
-	at, n := s.word(v.at), uint64(1)
+	at, n := s.mem.word(v.at), uint64(1)
 	if at == 0 || s.seen[at] {
 		return direct, nil, 0
 	}
 	s.seen[at] = true
 	if v.t.kind == reflect.Map {
-		return s.openMap(v, s.word(at+mapCount))
+		return s.openMap(v, s.mem.word(at+mapCount))
 	}
 
 	if v.t.kind == reflect.Slice {
-		n = s.word(v.at + wordSize)
+		n = s.mem.word(v.at + wordSize)
 	}
-	if elem := s.elem(v.t); !elem.pointers {
+	if elem := s.types.elem(v.t); !elem.pointers {
 		return plainData{objects: 1, values: float64(n) * s.fieldsIn(elem)}, nil, 0
 	}
-	return direct, sampleOf(s.elem(v.t), at, n), n
+	return direct, sampleOf(s.types.elem(v.t), at, n), n
 }
 
 // openMap is like open for a map of n entries.
 func (s *plainCounter) openMap(v value, n uint64) (direct plainData, parts []value, total uint64) {
-	key, elem := s.typeAt(s.part(v.t, 0)), s.typeAt(s.part(v.t, 1))
+	key, elem := s.types.typeAt(s.types.part(v.t, 0)), s.types.typeAt(s.types.part(v.t, 1))
 	if !key.pointers && !elem.pointers {
 		each := entryValues + max(1, s.fieldsIn(key)) + max(1, s.fieldsIn(elem))
 		return plainData{values: float64(n) * each}, nil, 0
 	}
 
-	if entries := s.mapView(v).each; entries != nil {
+	if entries := s.containers.mapView(v).each; entries != nil {
 		for _, elem := range entries {
 			if parts = append(parts, elem); len(parts) == censusSample {
 				break
@@ -185,12 +188,12 @@ func sampleOf(elem *goType, at, n uint64) (parts []value) {
 
 // fieldsIn returns the number of fields in a value of type t, nested ones included.
 func (s *plainCounter) fieldsIn(t *goType) (n float64) {
-	s.spend(1)
+	s.mem.spend(1)
 	if t.kind == reflect.Array {
-		return float64(s.part(t, 2)) * s.fieldsIn(s.elem(t))
+		return float64(s.types.part(t, 2)) * s.fieldsIn(s.types.elem(t))
 	}
 	for _, f := range t.fields {
-		n += 1 + s.fieldsIn(s.typeAt(f.typeAt))
+		n += 1 + s.fieldsIn(s.types.typeAt(f.typeAt))
 	}
 	return n
 }

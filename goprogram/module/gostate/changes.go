@@ -66,8 +66,8 @@ func (c *comparison) pathText() string {
 		case i == shownSteps && left > shownSteps:
 			text += fmt.Sprintf(" … %d steps … ", left-shownSteps)
 		case i > shownSteps && left > shownSteps:
-		case p.state != nil:
-			text += "[" + p.state.inline(p.key, keyLimits) + "]"
+		case p.format != nil:
+			text += "[" + p.format.inline(p.key, keyLimits) + "]"
 		case p.name != "":
 			text = join(text, "."+p.name)
 		default:
@@ -143,10 +143,10 @@ func (c *comparison) change(before, after *view) Change {
 	change := Change{Path: c.pathText(), Field: c.fieldText(), Declared: c.scope.declared}
 	limits := c.limitsFor(before, after)
 	if before != nil {
-		change.Before = c.a.inlineView(*before, limits)
+		change.Before = c.a.format.inlineView(*before, limits)
 	}
 	if after != nil {
-		change.After = c.b.inlineView(*after, limits)
+		change.After = c.b.format.inlineView(*after, limits)
 	}
 	return change
 }
@@ -157,7 +157,7 @@ func (c *comparison) limitsFor(before, after *view) inlineLimits {
 	limits := changeLimits
 	if c.twins != nil && before != nil && after != nil && before.form == stringForm && after.form == stringForm {
 		n := min(before.length, after.length, searched)
-		a, b := string(c.a.bytes(before.data, n)), string(c.b.bytes(after.data, n))
+		a, b := string(c.a.mem.bytes(before.data, n)), string(c.b.mem.bytes(after.data, n))
 		limits.from = uint64(display.ExcerptStart(a, b, int(limits.bytes)))
 	}
 	return limits

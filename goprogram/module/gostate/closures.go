@@ -41,29 +41,29 @@ func (c *comparison) compareClosures(before, after uint64) {
 // sameClosures reports whether two closures are the same, provided that the pointers which it adds correspond.
 func (c *comparison) sameClosures(before, after uint64, depth int, pointers *[]capture) bool {
 	// Functions of two packages, or two instances of a generic one, can have one name.
-	if c.a.program.hash == c.b.program.hash && c.a.word(before) != c.b.word(after) {
+	if c.a.program.hash == c.b.program.hash && c.a.mem.word(before) != c.b.mem.word(after) {
 		return false
 	}
-	if before < c.a.staticEnd && after < c.b.staticEnd {
+	if before < c.a.sections.staticEnd && after < c.b.sections.staticEnd {
 		return true
 	}
-	size := c.a.objectSize(before)
-	if size == 0 || size != c.b.objectSize(after) || depth > maxClosureDepth {
+	size := c.a.runtime.objectSize(before)
+	if size == 0 || size != c.b.runtime.objectSize(after) || depth > maxClosureDepth {
 		return false
 	}
 
 	for offset := uint64(wordSize); offset < size; offset += wordSize {
-		x, y := c.a.word(before+offset), c.b.word(after+offset)
-		nameX, nameY := c.a.functionAt(x), c.b.functionAt(y)
+		x, y := c.a.mem.word(before+offset), c.b.mem.word(after+offset)
+		nameX, nameY := c.a.runtime.functionAt(x), c.b.runtime.functionAt(y)
 		switch {
 		case nameX != "" || nameY != "":
 			if nameX != nameY || !c.sameClosures(x, y, depth+1, pointers) {
 				return false
 			}
-		case c.a.isInHeap(x) && c.b.isInHeap(y):
+		case c.a.runtime.isInHeap(x) && c.b.runtime.isInHeap(y):
 			*pointers = append(*pointers, capture{uint32(x), uint32(y)})
 		case x == y:
-		case c.a.program.hash != c.b.program.hash && c.a.isStatic(x) && c.b.isStatic(y):
+		case c.a.program.hash != c.b.program.hash && c.a.sections.isStatic(x) && c.b.sections.isStatic(y):
 			// Another module has its types, and the dictionaries of its generic functions, at other addresses.
 		default:
 			return false
@@ -71,19 +71,6 @@ func (c *comparison) sameClosures(before, after uint64, depth int, pointers *[]c
 	}
 	return true
 }
-
-// functionAt returns the name of the function value at an address, or "" if there is none.
-func (s *State) functionAt(at uint64) string {
-	if !s.isStatic(at) && !(s.isInHeap(at) && s.objectSize(at) > 0) {
-		return ""
-	}
-	return s.functionName(s.word(at))
-}
-
-func (s *State) isStatic(at uint64) bool {
-	return at >= min(s.readOnly, s.typesBase) && at < s.staticEnd && at%wordSize == 0
-}
-func (s *State) isInHeap(at uint64) bool { return at >= s.staticEnd && at < s.size() }
 
 // compareCaptures names the closures with pointers to objects that the comparison has not paired.
 func (c *comparison) compareCaptures() {

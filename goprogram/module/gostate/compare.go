@@ -74,11 +74,11 @@ type visit struct {
 
 // pathStep is a step whose text is made only for a change.
 type pathStep struct {
-	name  string  // of a field
-	in    *goType // the struct that has it, or nil
-	state *State  // that has key
-	key   value   // of an entry
-	index int     // of an element
+	name   string     // of a field
+	in     *goType    // the struct that has it, or nil
+	format *formatter // of the state that has key
+	key    value      // of an entry
+	index  int        // of an element
 }
 
 // Compare returns the changes from a to b at or below a path; "" is the whole state. The states may be of different
@@ -123,15 +123,14 @@ func (c *comparison) complete(labels []string, o Options) (_ Changes, err error)
 	pass := func(c *comparison) {
 		for _, s := range []*State{c.a, c.b} {
 			s.begin(o)
-			s.twins = c.twins
+			s.setTwinRules(c.twins)
 			if c.upgrade {
-				s.upgradeFrom = c.a.program
-				s.upgradeTo, s.declarations = c.b.program, map[*goType]*typeDeclarations{}
+				s.declared.beginUpgrade(c.a.program, c.b.program)
 			}
 		}
-		c.a.setPeer(c.b)
-		c.b.setPeer(c.a)
-		c.a.peerKept, c.b.peerKept = c.b.kept, c.a.kept
+		c.a.renames.setPeer(c.b.program)
+		c.b.renames.setPeer(c.a.program)
+		c.a.mem.peerKept, c.b.mem.peerKept = c.b.mem.kept, c.a.mem.kept
 		err = c.run(labels)
 	}
 
@@ -141,11 +140,11 @@ func (c *comparison) complete(labels []string, o Options) (_ Changes, err error)
 		if err == nil && c.lacksPairings() {
 			err = errNeedsPairings
 		}
-		if err == nil && (c.upgrade || c.found == 0) && !c.a.ignoresLayout() {
+		if err == nil && (c.upgrade || c.found == 0) && !c.twins.ignoresLayout() {
 			c.compareSharing(pass)
 		}
 	})
-	c.changes.Steps = 2*cmp.Or(o.Steps, defaultSteps) - max(c.a.steps, 0) - max(c.b.steps, 0)
+	c.changes.Steps = 2*cmp.Or(o.Steps, defaultSteps) - max(c.a.mem.steps, 0) - max(c.b.mem.steps, 0)
 	if failed == ErrTooLarge {
 		c.changes.Incomplete = "the states are too large to compare in full"
 		return c.changes, nil
@@ -154,8 +153,8 @@ func (c *comparison) complete(labels []string, o Options) (_ Changes, err error)
 }
 
 func (c *comparison) run(labels []string) error {
-	before, pathA, errA := c.a.find(labels)
-	after, pathB, errB := c.b.find(labels)
+	before, pathA, errA := c.a.finder.find(c.a.root, labels)
+	after, pathB, errB := c.b.finder.find(c.b.root, labels)
 	isMissing := func(err error) bool { return errors.As(err, new(*PathError)) }
 
 	switch {
@@ -163,9 +162,11 @@ func (c *comparison) run(labels []string) error {
 		c.path = []pathStep{{name: pathB}}
 		c.compare(before, after)
 	case errA == nil && isMissing(errB):
-		c.changes.List = append(c.changes.List, Change{Path: pathA, Before: c.a.inlineView(before, changeLimits)})
+		c.changes.List = append(c.changes.List,
+			Change{Path: pathA, Before: c.a.format.inlineView(before, changeLimits)})
 	case errB == nil && isMissing(errA):
-		c.changes.List = append(c.changes.List, Change{Path: pathB, After: c.b.inlineView(after, changeLimits)})
+		c.changes.List = append(c.changes.List,
+			Change{Path: pathB, After: c.b.format.inlineView(after, changeLimits)})
 	default:
 		return cmp.Or(errB, errA)
 	}
@@ -182,15 +183,15 @@ func (c *comparison) compareItems(step pathStep, before, after value) {
 	isNews := func(w view) bool { return w.form != hiddenForm || step.name == "" }
 	switch {
 	case before.t == nil:
-		if w := c.b.view(after); isNews(w) {
+		if w := c.b.views.view(after); isNews(w) {
 			c.report(nil, &w)
 		}
 	case after.t == nil:
-		if w := c.a.view(before); isNews(w) {
+		if w := c.a.views.view(before); isNews(w) {
 			c.report(&w, nil)
 		}
 	case !c.isIdentical(before, after):
-		c.compare(c.a.view(before), c.b.view(after))
+		c.compare(c.a.views.view(before), c.b.views.view(after))
 	}
 	c.path = c.path[:depth]
 }
@@ -206,10 +207,10 @@ func (c *comparison) compare(before, after view) {
 	if c.compareRoutes(&before, &after) {
 		return
 	}
-	if c.a.ignoresLayout() && c.twins.sameValue(&before, &after) {
+	if c.twins.ignoresLayout() && c.twins.sameValue(&before, &after) {
 		return
 	}
-	if c.upgrade && c.scope.declared == "" && c.a.isMetric(&before) && c.b.isMetric(&after) {
+	if c.upgrade && c.scope.declared == "" && c.a.declared.isMetric(&before) && c.b.declared.isMetric(&after) {
 		c.compareMetrics(before, after)
 		return
 	}
@@ -247,8 +248,8 @@ func (c *comparison) compare(before, after view) {
 	c.noteLocalTime(before.zone, after.zone)
 	sameDetail := before.detail == after.detail || c.twins != nil && c.twins.sameZone(before.zone, after.zone)
 	if !sameDetail && before.text == after.text {
-		c.report(&view{text: c.a.inlineView(before, changeLimits), state: before.detail},
-			&view{text: c.b.inlineView(after, changeLimits), state: after.detail})
+		c.report(&view{text: c.a.format.inlineView(before, changeLimits), state: before.detail},
+			&view{text: c.b.format.inlineView(after, changeLimits), state: after.detail})
 	}
 	if before.closure != 0 && after.closure != 0 {
 		c.compareClosures(before.closure, after.closure)
@@ -284,15 +285,15 @@ func (c *comparison) compare(before, after view) {
 // compareHooked is compareContents for values that may have a hook. It leaves the scope to its caller.
 func (c *comparison) compareHooked(before, after view) {
 	mayHaveHook := c.upgrade && c.scope.declared == "" && before.plain != nil
-	if !mayHaveHook || !c.a.declarationsOf(before.plain).hook {
+	if !mayHaveHook || !c.a.declared.declarationsOf(before.plain).hook {
 		c.compareContents(before, after)
 		return
 	}
 
 	c.hooks++
 	c.scope.declared, c.scope.hook = Hooked, c.hooks
-	c.scope.unpaired = c.scope.unpaired || !c.a.declarationsOf(before.plain).ownHook
-	c.scope.accepted = c.a.declarationsOf(before.plain).accepted
+	c.scope.unpaired = c.scope.unpaired || !c.a.declared.declarationsOf(before.plain).ownHook
+	c.scope.accepted = c.a.declared.declarationsOf(before.plain).accepted
 	found, pairings := c.found, len(c.pairings)
 	c.compareContents(before, after)
 
@@ -344,7 +345,7 @@ func (c *comparison) compareContents(before, after view) {
 	}
 
 	// A program can tell nil from empty.
-	if before.text != after.text && c.found == found && !c.a.ignoresLayout() {
+	if before.text != after.text && c.found == found && !c.twins.ignoresLayout() {
 		c.report(nilOr(before), nilOr(after))
 	}
 }
@@ -381,7 +382,7 @@ func (c *comparison) equalStrings(before, after view) bool {
 	}
 	for done := uint64(0); done < before.length; done += PageSize {
 		n := min(before.length-done, PageSize)
-		if !bytes.Equal(c.a.bytes(before.data+done, n), c.b.bytes(after.data+done, n)) {
+		if !bytes.Equal(c.a.mem.bytes(before.data+done, n), c.b.mem.bytes(after.data+done, n)) {
 			return false
 		}
 	}
@@ -393,7 +394,7 @@ func (c *comparison) compareRecords(before, after view) {
 		if likely < len(w.fields) && w.fields[likely].name == name {
 			return w.fields[likely].value
 		}
-		c.a.spend(uint64(len(w.fields)))
+		c.a.mem.spend(uint64(len(w.fields)))
 		if i := slices.IndexFunc(w.fields, func(f namedValue) bool { return f.name == name }); i >= 0 {
 			return w.fields[i].value
 		}
@@ -405,10 +406,10 @@ func (c *comparison) compareRecords(before, after view) {
 			return
 		}
 		outer := c.scope
-		if d := cmp.Or(c.b.declarationOf(after, name), c.a.declarationOf(before, oldName)); d != "" {
+		if d := cmp.Or(c.b.declared.declarationOf(after, name), c.a.declared.declarationOf(before, oldName)); d != "" {
 			c.scope.declared, c.scope.unpaired = d, true
 		}
-		if c.a.comparesReplies() && c.scope.exposure == byFields && c.a.withholds(before.plain, name) {
+		if c.twins.comparesReplies() && c.scope.exposure == byFields && c.a.shapes.withholds(before.plain, name) {
 			c.scope.exposure = withheld
 		}
 		c.enterField(before.plain, name)

@@ -5,6 +5,13 @@ import (
 	"strconv"
 )
 
+// containerReader walks the memory of containers, and returns their items as views. It knows Go's slices, maps and
+// channels, and some containers of libraries (also in radix.go).
+type containerReader struct {
+	mem   *reader
+	types *typeReader
+}
+
 // The words of a maps.Map, and of a maps.table.
 const (
 	mapCount, mapDirectory, mapDirectoryLength = 0, 2 * wordSize, 3 * wordSize
@@ -16,43 +23,44 @@ const (
 const groupSlots = 8
 
 // mapView returns the view of a map.
-func (s *State) mapView(v value) view {
-	header := s.word(v.at)
+func (r *containerReader) mapView(v value) view {
+	header := r.mem.word(v.at)
 	if header == 0 {
 		return leaf("nil")
 	}
 
 	// The type of a group says where its slots are. A slot holds a large key or element by a pointer.
-	keyType, elemType, group := s.typeAt(s.part(v.t, 0)), s.typeAt(s.part(v.t, 1)), s.typeAt(s.part(v.t, 2))
-	slots := s.mustField(value{group, 0}, "slots", reflect.Array)
-	slot := s.elem(slots.t)
-	if len(slot.fields) != 2 || s.part(slots.t, 2) != groupSlots {
+	keyType, elemType := r.types.typeAt(r.types.part(v.t, 0)), r.types.typeAt(r.types.part(v.t, 1))
+	group := r.types.typeAt(r.types.part(v.t, 2))
+	slots := r.types.mustField(value{group, 0}, "slots", reflect.Array)
+	slot := r.types.elem(slots.t)
+	if len(slot.fields) != 2 || r.types.part(slots.t, 2) != groupSlots {
 		fail("%s is not a Swiss map", v.t.name)
 	}
 	inSlot := func(at uint64, field int, t *goType) value {
 		f := slot.fields[field]
-		if s.typeAt(f.typeAt).size != t.size {
-			return value{t, s.word(at + f.offset)}
+		if r.types.typeAt(f.typeAt).size != t.size {
+			return value{t, r.mem.word(at + f.offset)}
 		}
 		return value{t, at + f.offset}
 	}
 
 	each := func(yield func(key, elem value) bool) {
 		var found uint64
-		for at := range s.groups(header, group.size) {
-			control := s.word(at)
+		for at := range r.groups(header, group.size) {
+			control := r.mem.word(at)
 			for i := range uint64(groupSlots) {
 				if control>>(8*i)&0x80 != 0 {
 					continue
 				}
 				found++
 				entry := at + slots.at + i*slot.size
-				if s.spend(1); !yield(inSlot(entry, 0, keyType), inSlot(entry, 1, elemType)) {
+				if r.mem.spend(1); !yield(inSlot(entry, 0, keyType), inSlot(entry, 1, elemType)) {
 					return
 				}
 			}
 		}
-		if count := s.word(header + mapCount); found != count {
+		if count := r.mem.word(header + mapCount); found != count {
 			fail("the map counts %d entries, but has %d", count, found)
 		}
 	}
@@ -61,9 +69,9 @@ func (s *State) mapView(v value) view {
 }
 
 // groups yields the addresses of a map's groups.
-func (s *State) groups(header, groupSize uint64) func(yield func(uint64) bool) {
+func (r *containerReader) groups(header, groupSize uint64) func(yield func(uint64) bool) {
 	return func(yield func(uint64) bool) {
-		directory, length := s.word(header+mapDirectory), s.word(header+mapDirectoryLength)
+		directory, length := r.mem.word(header+mapDirectory), r.mem.word(header+mapDirectoryLength)
 		if length == 0 { // a small map has one group in the directory's place
 			if directory != 0 {
 				yield(directory)
@@ -71,18 +79,18 @@ func (s *State) groups(header, groupSize uint64) func(yield func(uint64) bool) {
 			return
 		}
 
-		s.check(directory, length, wordSize)
+		r.mem.check(directory, length, wordSize)
 		var previous uint64
 		for i := range length {
 			// A table may take several neighbouring places in the directory.
-			table := s.word(directory + i*wordSize)
+			table := r.mem.word(directory + i*wordSize)
 			if table == previous {
 				continue
 			}
 			previous = table
 
-			first, count := s.word(table+tableGroups), s.word(table+tableGroupMask)+1
-			s.check(first, count, groupSize)
+			first, count := r.mem.word(table+tableGroups), r.mem.word(table+tableGroupMask)+1
+			r.mem.check(first, count, groupSize)
 			for j := range count {
 				if !yield(first + j*groupSize) {
 					return
@@ -93,28 +101,28 @@ func (s *State) groups(header, groupSize uint64) func(yield func(uint64) bool) {
 }
 
 // channel returns the view of a channel: the elements in its buffer.
-func (s *State) channel(v value) view {
+func (r *containerReader) channel(v value) view {
 	const count, capacity, buffer, closed, elemType, next = 0, 8, 16, 28, 40, 56 // offsets in a runtime.hchan
-	c := s.word(v.at)
+	c := r.mem.word(v.at)
 	if c == 0 {
 		return leaf("nil")
 	}
 
-	elem := s.elem(v.t)
-	n, size, data, first := s.word(c+count), s.word(c+capacity), s.word(c+buffer), s.word(c+next)
-	if s.word(c+elemType) != elem.at || n > size {
+	elem := r.types.elem(v.t)
+	n, size, data, first := r.mem.word(c+count), r.mem.word(c+capacity), r.mem.word(c+buffer), r.mem.word(c+next)
+	if r.mem.word(c+elemType) != elem.at || n > size {
 		fail("no channel at %#x", c)
 	}
 
 	var w view
 	if elem.size == 0 {
-		w = s.elements(elem, data, n)
+		w = r.elements(elem, data, n)
 	} else {
-		s.check(data, size, elem.size)
+		r.mem.check(data, size, elem.size)
 		w = view{form: listForm, identity: identity{uint32(c), uint32(v.t.at)}}
 		w.each = func(yield func(_, elem value) bool) {
 			for i := range n {
-				if s.spend(1); !yield(value{}, value{elem, data + (first+i)%size*elem.size}) {
+				if r.mem.spend(1); !yield(value{}, value{elem, data + (first+i)%size*elem.size}) {
 					return
 				}
 			}
@@ -123,7 +131,7 @@ func (s *State) channel(v value) view {
 
 	w.storage = extentOf(v.t, c, 1)
 	w.detail = "capacity " + strconv.FormatUint(size, 10)
-	if s.uint(c+closed, 4) != 0 {
+	if r.mem.uint(c+closed, 4) != 0 {
 		w.state = "closed"
 	}
 	return w
@@ -133,15 +141,15 @@ func (s *State) channel(v value) view {
 const maxTreeDepth = 64
 
 // syncMap returns the view of a sync.Map, whose field m is a trie of hashes.
-func (s *State) syncMap(trie value) view {
+func (r *containerReader) syncMap(trie value) view {
 	// No descriptor leads to the type of an entry. Its keys and values are of type any.
 	const isEntry, overflow, key, elem = 0, 8, 16, 32
-	root, _ := s.unwrapAtomic(s.mustField(trie, "root", reflect.Struct))
+	root, _ := r.types.unwrapAtomic(r.types.mustField(trie, "root", reflect.Struct))
 	if root.t == nil {
 		fail("%s is not a trie", trie.t.name)
 	}
-	children := s.mustField(value{root.t, 0}, "children", reflect.Array)
-	width := s.part(children.t, 2)
+	children := r.types.mustField(value{root.t, 0}, "children", reflect.Array)
+	width := r.types.part(children.t, 2)
 
 	var walk func(node uint64, depth int, yield func(key, elem value) bool) bool
 	walk = func(node uint64, depth int, yield func(key, elem value) bool) bool {
@@ -149,15 +157,15 @@ func (s *State) syncMap(trie value) view {
 		case node == 0:
 		case depth > maxTreeDepth:
 			fail("the sync.Map is too deep")
-		case s.uint(node+isEntry, 1) != 0:
-			for ; node != 0; node = s.word(node + overflow) {
+		case r.mem.uint(node+isEntry, 1) != 0:
+			for ; node != 0; node = r.mem.word(node + overflow) {
 				if !yield(value{anyType, node + key}, value{anyType, node + elem}) {
 					return false
 				}
 			}
 		default:
 			for i := range width {
-				if !walk(s.word(node+children.at+i*wordSize), depth+1, yield) {
+				if !walk(r.mem.word(node+children.at+i*wordSize), depth+1, yield) {
 					return false
 				}
 			}
@@ -168,17 +176,18 @@ func (s *State) syncMap(trie value) view {
 }
 
 // linkedList returns the view of a container/list.List, which is a ring through its field root.
-func (s *State) linkedList(list value) view {
-	root, length := s.mustField(list, "root", reflect.Struct), s.word(s.mustField(list, "len", reflect.Int).at)
-	s.check(0, length, root.t.size)
+func (r *containerReader) linkedList(list value) view {
+	root := r.types.mustField(list, "root", reflect.Struct)
+	length := r.mem.word(r.types.mustField(list, "len", reflect.Int).at)
+	r.mem.check(0, length, root.t.size)
 	return view{form: listForm, linked: true, each: func(yield func(_, elem value) bool) {
 		element := root
 		for range length {
-			element = s.pointee(s.mustField(element, "next", reflect.Pointer))
+			element = r.types.pointee(r.types.mustField(element, "next", reflect.Pointer))
 			if element.at == 0 || element.at == root.at {
 				fail("the list is shorter than its length of %d", length)
 			}
-			if !yield(value{}, s.mustField(element, "Value", reflect.Interface)) {
+			if !yield(value{}, r.types.mustField(element, "Value", reflect.Interface)) {
 				return
 			}
 		}
@@ -187,12 +196,12 @@ func (s *State) linkedList(list value) view {
 
 // btree returns the view of a tree of github.com/google/btree: its items in order. Its nodes would make each insertion
 // look like many changes.
-func (s *State) btree(root value) view {
+func (r *containerReader) btree(root value) view {
 	type yielder = func(_, elem value) bool
 	parts := func(node value, name string) (first value, n uint64) {
-		slice := s.mustField(node, name, reflect.Slice)
-		first, n = value{s.elem(slice.t), s.word(slice.at)}, s.word(slice.at+wordSize)
-		s.check(first.at, n, max(first.t.size, 1))
+		slice := r.types.mustField(node, name, reflect.Slice)
+		first, n = value{r.types.elem(slice.t), r.mem.word(slice.at)}, r.mem.word(slice.at+wordSize)
+		r.mem.check(first.at, n, max(first.t.size, 1))
 		return first, n
 	}
 
@@ -208,14 +217,64 @@ func (s *State) btree(root value) view {
 		item, items := parts(node, "items")
 		child, children := parts(node, "children")
 		for i := range items + 1 {
-			if i < children && !walk(value{node.t, s.word(child.at + i*wordSize)}, depth+1, yield) {
+			if i < children && !walk(value{node.t, r.mem.word(child.at + i*wordSize)}, depth+1, yield) {
 				return false
 			}
-			if s.spend(1); i < items && !yield(value{}, value{item.t, item.at + i*item.t.size}) {
+			if r.mem.spend(1); i < items && !yield(value{}, value{item.t, item.at + i*item.t.size}) {
 				return false
 			}
 		}
 		return true
 	}
-	return view{form: listForm, each: func(yield yielder) { walk(s.pointee(root), 0, yield) }}
+	return view{form: listForm, each: func(yield yielder) { walk(r.types.pointee(root), 0, yield) }}
+}
+
+func (r *containerReader) slice(v value) view {
+	data := r.mem.word(v.at)
+	if data == 0 {
+		return leaf("nil")
+	}
+	elem, length := r.types.elem(v.t), r.mem.word(v.at+wordSize)
+	w := r.elements(elem, data, length)
+	w.storage = extentOf(v.t, data, length*elem.size)
+	return w
+}
+
+// elements returns the view of n consecutive values.
+func (r *containerReader) elements(elem *goType, data, n uint64) view {
+	r.mem.check(data, n, elem.size)
+	switch {
+	case elem.name == "uint8":
+		w := r.stringView(data, n)
+		w.isBytes = true
+		return w
+	case elem.size == 0 && n > 0: // there can be any number of them
+		return leaf("[" + strconv.FormatUint(n, 10) + " empty values]")
+	}
+
+	w := view{form: listForm, each: func(yield func(key, elem value) bool) {
+		for i := range n {
+			if r.mem.spend(1); !yield(value{}, value{elem, data + i*elem.size}) {
+				return
+			}
+		}
+	}}
+	if !elem.pointers {
+		w.flat, w.data, w.length = elem, data, n*elem.size
+	}
+	return w
+}
+
+func (r *containerReader) stringView(data, length uint64) view {
+	r.mem.check(data, length, 1)
+	return view{form: stringForm, data: data, length: length}
+}
+
+// unread returns the view of a buffer's bytes from an offset on.
+func (r *containerReader) unread(buffer value, offset uint64) view {
+	data, length := r.mem.word(buffer.at), r.mem.word(buffer.at+wordSize)
+	if offset > length {
+		fail("the buffer's offset is beyond its end")
+	}
+	return r.stringView(data+offset, length-offset)
 }

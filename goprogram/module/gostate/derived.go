@@ -24,29 +24,18 @@ func formulasOf(holds ...bool) (set formulas) {
 	return set
 }
 
-// integer returns the value of a number or a bool. Any other bits of a float only make a formula fail.
-func (s *State) integer(v value) int64 {
-	size := min(v.t.size, wordSize)
-	n := s.uint(v.at, size)
-	if reflect.Int <= v.t.kind && v.t.kind <= reflect.Int64 {
-		unused := 64 - 8*size
-		return int64(n<<unused) >> unused
-	}
-	return int64(n)
-}
-
 // derivation returns the formulas that give the number f in the struct v.
-func (s *State) derivation(v value, f namedValue, r role) formulas {
+func (tv *twinViewer) derivation(v value, f namedValue, r role) formulas {
 	switch r {
 	case indexRole:
-		place, inHeap := s.twins.heapPlaces[heapElement{s, v.at}]
-		n := s.integer(f.value)
+		place, inHeap := tv.rules.heapPlaces[heapElement{tv.mem, v.at}]
+		n := tv.mem.integer(f.value)
 		return formulasOf(inHeap && n == place, inHeap && n == place+1)
 	case levelRole:
-		return s.levelFormulas(v, f.value)
+		return tv.levelFormulas(v, f.value)
 	}
 
-	b := balancing{State: s, treeNode: s.shapeOf(v.t).elementOf, field: value{f.t, f.at - v.at}}
+	b := balancing{mem: tv.mem, treeNode: tv.shapes.shapeOf(v.t).elementOf, field: value{f.t, f.at - v.at}}
 	if library.ColorName.MatchString(f.name) {
 		return formulasOf(b.isColored(v.at, 0), b.isColored(v.at, 1))
 	}
@@ -55,68 +44,68 @@ func (s *State) derivation(v value, f namedValue, r role) formulas {
 
 // heapElement is the address of an element of a heap.
 type heapElement struct {
-	state *State
-	at    uint64
+	mem *reader
+	at  uint64
 }
 
 // noteHeap records the index of each element of a heap, since a comparison may reach an element by another path.
-func (s *State) noteHeap(heap value) {
-	if s.twins.heaps[heapElement{s, heap.at}] {
+func (tv *twinViewer) noteHeap(heap value) {
+	if tv.rules.heaps[heapElement{tv.mem, heap.at}] {
 		return
 	}
-	s.twins.heaps[heapElement{s, heap.at}] = true
+	tv.rules.heaps[heapElement{tv.mem, heap.at}] = true
 
-	for i, elem := range s.linksOf(heap) {
+	for i, elem := range tv.linksOf(heap) {
 		if elem.t.kind == reflect.Pointer {
-			elem = s.pointee(elem)
+			elem = tv.types.pointee(elem)
 		}
-		s.twins.heapPlaces[heapElement{s, elem.at}] = int64(i)
+		tv.rules.heapPlaces[heapElement{tv.mem, elem.at}] = int64(i)
 	}
 }
 
 // heapIndex returns the value of the field that may be the index of an element of a heap, or 0.
-func (s *State) heapIndex(elem value) int64 {
+func (tv *twinViewer) heapIndex(elem value) int64 {
 	if elem.t.kind == reflect.Pointer {
-		elem = s.pointee(elem)
+		elem = tv.types.pointee(elem)
 	}
 	for _, f := range elem.t.fields {
-		if t := s.typeAt(f.typeAt); elem.at != 0 && isNumber(t) && library.IndexName.MatchString(f.name) {
-			return s.integer(value{t, elem.at + f.offset})
+		if t := tv.types.typeAt(f.typeAt); elem.at != 0 && isNumber(t) && library.IndexName.MatchString(f.name) {
+			return tv.mem.integer(value{t, elem.at + f.offset})
 		}
 	}
 	return 0
 }
 
 // levelFormulas returns the formulas for the level of a skip list or of its node v. It may count from 0 or from 1.
-func (s *State) levelFormulas(v, level value) formulas {
-	tower, found := s.towerOf(v, 1)
+func (tv *twinViewer) levelFormulas(v, level value) formulas {
+	tower, found := tv.towerOf(v, 1)
 	if !found {
 		return 0
 	}
-	links := s.linksOf(tower)
+	links := tv.linksOf(tower)
 	used := len(links)
-	for used > 0 && s.towerBehind(links[used-1], tower.t, 4) == 0 {
+	for used > 0 && tv.towerBehind(links[used-1], tower.t, 4) == 0 {
 		used--
 	}
 
 	// In an array of links, the highest of a node's are nil if no later node is as tall.
-	n := s.integer(level)
+	n := tv.mem.integer(level)
 	isHeight := func(base int64) bool {
 		height := n + base
 		if height == int64(max(used, 1)) {
 			return true
 		}
-		isNode := len(links) > 0 && links[0].t.kind == reflect.Pointer && s.elem(links[0].t).at == v.t.at
+		isNode := len(links) > 0 && links[0].t.kind == reflect.Pointer && tv.types.elem(links[0].t).at == v.t.at
 		if !isNode || tower.t.kind != reflect.Array || height < int64(max(used, 1)) || height > int64(len(links)) {
 			return false
 		}
 
 		seen := map[uint64]bool{0: true}
 		link := tower.at - v.at + uint64(max(used-1, 0))*wordSize
-		for at := s.word(v.at + link); !seen[at]; at = s.word(at + link) {
-			s.spend(1)
+		for at := tv.mem.word(v.at + link); !seen[at]; at = tv.mem.word(at + link) {
+			tv.mem.spend(1)
 			seen[at] = true
-			if s.integer(value{level.t, at + level.at - v.at})+base > int64(used) {
+			if tv.mem.integer(value{level.t, at + level.at - v.at})+base > int64(used) {
 				return false
 			}
 		}
@@ -126,28 +115,28 @@ func (s *State) levelFormulas(v, level value) formulas {
 }
 
 // towerOf returns the tower of a struct, or else that of a struct up to depth fields further, such as a list's head.
-func (s *State) towerOf(v value, depth int) (tower value, found bool) {
+func (tv *twinViewer) towerOf(v value, depth int) (tower value, found bool) {
 	if v.t.kind == reflect.Pointer {
-		v = s.pointee(v)
+		v = tv.types.pointee(v)
 	}
 	if v.at == 0 {
 		return value{}, false
 	}
 
-	field := func(f structField) value { return value{s.typeAt(f.typeAt), v.at + f.offset} }
-	isTower := func(f structField) bool { return s.isTower(f.name, s.typeAt(f.typeAt)) }
+	field := func(f structField) value { return value{tv.types.typeAt(f.typeAt), v.at + f.offset} }
+	isTower := func(f structField) bool { return tv.shapes.isTower(f.name, tv.types.typeAt(f.typeAt)) }
 	if i := slices.IndexFunc(v.t.fields, isTower); i >= 0 {
 		return field(v.t.fields[i]), true
 	}
 	for i := 0; i < len(v.t.fields) && depth > 0 && !found; i++ {
-		tower, found = s.towerOf(field(v.t.fields[i]), depth-1)
+		tower, found = tv.towerOf(field(v.t.fields[i]), depth-1)
 	}
 	return tower, found
 }
 
 // balancing is a number in the nodes of a binary tree. field has its offset in the place of an address.
 type balancing struct {
-	*State
+	mem *reader
 	*treeNode
 	field value
 }
@@ -157,12 +146,12 @@ func (b balancing) of(node uint64, absent int64) int64 {
 	if node == 0 {
 		return absent
 	}
-	return b.integer(value{b.field.t, node + b.field.at})
+	return b.mem.integer(value{b.field.t, node + b.field.at})
 }
 
 // formulas tries a height, the size of a subtree, the level in an AA tree, and the balance in an AVL tree.
 func (b balancing) formulas(node uint64) formulas {
-	n, left, right := b.of(node, 0), b.word(node+b.left), b.word(node+b.right)
+	n, left, right := b.of(node, 0), b.mem.word(node+b.left), b.mem.word(node+b.right)
 	return formulasOf(
 		n == 1+max(b.of(left, 0), b.of(right, 0)),
 		n == 1+max(b.of(left, -1), b.of(right, -1)),
@@ -176,16 +165,16 @@ func (b balancing) formulas(node uint64) formulas {
 func (b balancing) height(node uint64, sign int64) (height int64) {
 	for ; b.isInner(node) && height < maxTreeDepth; height++ {
 		if b.of(node, 0)*sign > 0 {
-			node = b.word(node + b.right)
+			node = b.mem.word(node + b.right)
 		} else {
-			node = b.word(node + b.left)
+			node = b.mem.word(node + b.left)
 		}
 	}
 	return height
 }
 
 // isInner reports whether a node is neither nil nor a sentinel that points to itself.
-func (b balancing) isInner(node uint64) bool { return node != 0 && b.word(node+b.left) != node }
+func (b balancing) isInner(node uint64) bool { return node != 0 && b.mem.word(node+b.left) != node }
 
 // isColored reports whether a node keeps the rules of a red-black tree, in which red is 0 or 1.
 func (b balancing) isColored(node uint64, red int64) bool {
@@ -195,12 +184,12 @@ func (b balancing) isColored(node uint64, red int64) bool {
 			if b.of(at, black) == black {
 				n++
 			}
-			at = b.word(at + b.left)
+			at = b.mem.word(at + b.left)
 		}
 		return n
 	}
 
-	color, left, right := b.of(node, black), b.word(node+b.left), b.word(node+b.right)
+	color, left, right := b.of(node, black), b.mem.word(node+b.left), b.mem.word(node+b.right)
 	blackChildren := b.of(left, black) == black && b.of(right, black) == black
 	return (color == black || color == red && blackChildren) && blackHeight(left) == blackHeight(right)
 }

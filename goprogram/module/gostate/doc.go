@@ -14,6 +14,17 @@
 // (guess.go). CompareReplies applies the same rules to the results of a call (reply.go). Twins have their own rules
 // for time zones (zone.go), and can name a difference by its declaration and shape (latent.go).
 //
+// # Components
+//
+// A State (state.go) has one component for each job. The lower rows use the upper ones:
+//
+//	memory    reader
+//	runtime   runtimeReader, typeReader
+//	types     declarationReader, renameTable, shapeClassifier
+//	values    containerReader, scalarFormatter
+//	views     viewer, libraryViewer, twinViewer, formatter (these call each other, since values nest)
+//	items     pathFinder, matcher
+//
 // # Paths
 //
 // A path names a value as Go code would, without the receiver, dereferences and type assertions: leases["L"][0].Until.

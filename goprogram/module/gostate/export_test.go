@@ -4,16 +4,18 @@ package gostate
 func (s *State) Disown() {
 	s.program = new(*s.program)
 	s.program.own = []string{"another"}
+	s.declared.program = s.program
+	s.shapes.program = s.program
 }
 
 // KeptPages returns the number of pages that s keeps, and how many of them it shares with other.
 func (s *State) KeptPages(other *State) (kept, shared int) {
-	for number, page := range s.kept {
+	for number, page := range s.mem.kept {
 		if page == nil {
 			continue
 		}
 		kept++
-		if number < len(other.kept) && other.kept[number] != nil && &other.kept[number][0] == &page[0] {
+		if number < len(other.mem.kept) && other.mem.kept[number] != nil && &other.mem.kept[number][0] == &page[0] {
 			shared++
 		}
 	}

@@ -18,7 +18,7 @@ const (
 )
 
 // comparesReplies reports whether CompareReplies is running.
-func (s *State) comparesReplies() bool { return s.twins != nil && s.twins.replaced != nil }
+func (r *twinRules) comparesReplies() bool { return r != nil && r.replaced != nil }
 
 // isEncoder reports whether a method's name is one that encoders call, such as MarshalJSON or EncodeMsgpack. No list of
 // libraries is complete, so it goes by their habits. It errs towards a violation for a method that omits the field, and
@@ -32,26 +32,26 @@ func isEncoder(method string) bool {
 }
 
 // encodesItself reports whether t or its pointer type has a method for an encoder.
-func (s *State) encodesItself(t *goType) bool {
+func (r *typeReader) encodesItself(t *goType) bool {
 	if t.encodes == nil {
-		t.encodes = new(t.at != 0 && slices.ContainsFunc(s.methodsOf(t), isEncoder))
+		t.encodes = new(t.at != 0 && slices.ContainsFunc(r.methodsOf(t), isEncoder))
 	}
 	return *t.encodes
 }
 
 // withholds reports whether an encoder that goes by the fields of t omits all of one.
-func (s *State) withholds(t *goType, field string) bool {
-	if !s.isPrivate(t, field) {
+func (sc *shapeClassifier) withholds(t *goType, field string) bool {
+	if !sc.isPrivate(t, field) {
 		return false
 	}
 	i := slices.IndexFunc(t.fields, func(f structField) bool { return f.name == field })
-	return i < 0 || !s.isSent(t, i, nil)
+	return i < 0 || !sc.types.isSent(t, i, nil)
 }
 
 // isSent reports whether the i-th field of t is exported, or embeds one that is. outer has the structs that embed t,
 // since they can form a cycle.
-func (s *State) isSent(t *goType, i int, outer []*goType) bool {
-	tag, embedded := s.fieldDetails(t, i)
+func (r *typeReader) isSent(t *goType, i int, outer []*goType) bool {
+	tag, embedded := r.fieldDetails(t, i)
 	switch {
 	case reflect.StructTag(tag).Get("json") == "-":
 		return false
@@ -61,12 +61,12 @@ func (s *State) isSent(t *goType, i int, outer []*goType) bool {
 		return false
 	}
 
-	inner := s.typeAt(t.fields[i].typeAt)
+	inner := r.typeAt(t.fields[i].typeAt)
 	if inner.kind == reflect.Pointer {
-		inner = s.elem(inner)
+		inner = r.elem(inner)
 	}
 	for j := range inner.fields {
-		if s.isSent(inner, j, append(outer, t)) {
+		if r.isSent(inner, j, append(outer, t)) {
 			return true
 		}
 	}

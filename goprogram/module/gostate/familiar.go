@@ -13,32 +13,32 @@ import (
 // lead into them, and a comparison still sees all that they hold.
 
 // familiarText returns how v is commonly written, or "" if that is how its view reads anyway.
-func (s *State) familiarText(v value) (text string) {
+func (sf *scalarFormatter) familiarText(v value) (text string) {
 	// A later version of a library may have other fields.
 	catchUnreadable(func() {
 		switch t := v.t; {
 		case t.kind >= reflect.Int && t.kind <= reflect.Uintptr:
-			text = s.constantName(v)
+			text = sf.constantName(v)
 		case t.kind == reflect.Array && t.size == uuidBytes:
-			text = s.uuidText(v)
+			text = sf.uuidText(v)
 		case t.is("github.com/shopspring/decimal", "value", "exp"):
-			text = s.decimalText(v)
+			text = sf.decimalText(v)
 		case t.pkg == "net/netip":
-			text = s.netipText(v)
+			text = sf.netipText(v)
 		}
 	})
 	return text
 }
 
 // constantName returns the name of the constant that an integer equals, or "".
-func (s *State) constantName(v value) string {
+func (sf *scalarFormatter) constantName(v value) string {
 	_, name, isDefined := strings.Cut(v.t.name, ".")
-	if !isDefined || len(s.program.enums) == 0 {
+	if !isDefined || len(sf.enums) == 0 {
 		return ""
 	}
 
-	names := s.program.enums[importPath(s.packageOf(v.t))+"."+name]
-	return printable(names[s.scalar(v)])
+	names := sf.enums[importPath(sf.types.packageOf(v.t))+"."+name]
+	return printable(names[sf.scalar(v)])
 }
 
 const uuidBytes = 16
@@ -46,12 +46,12 @@ const uuidBytes = 16
 // uuidText formats an array of 16 bytes whose type is a UUID. A type that is defined from one leaves no trace of it in
 // the memory, so an ID with the version and variant of RFC 9562 counts too.
 // Another kind of ID may so read as a UUID. Its bytes are compared all the same.
-func (s *State) uuidText(v value) string {
-	if s.elem(v.t).kind != reflect.Uint8 {
+func (sf *scalarFormatter) uuidText(v value) string {
+	if sf.types.elem(v.t).kind != reflect.Uint8 {
 		return ""
 	}
 
-	b := s.bytes(v.at, uuidBytes)
+	b := sf.mem.bytes(v.at, uuidBytes)
 	isVersioned := b[6]>>4 >= 1 && b[6]>>4 <= 8 && b[8]>>6 == 2
 	if !strings.HasSuffix(v.t.name, "UUID") && !(strings.HasSuffix(v.t.name, "ID") && isVersioned) {
 		return ""
@@ -63,13 +63,13 @@ func (s *State) uuidText(v value) string {
 const maxExponent = 100
 
 // decimalText formats a decimal of shopspring/decimal as its method String does.
-func (s *State) decimalText(v value) string {
-	number := s.pointee(s.mustField(v, "value", reflect.Pointer))
+func (sf *scalarFormatter) decimalText(v value) string {
+	number := sf.types.pointee(sf.types.mustField(v, "value", reflect.Pointer))
 	if number.at == 0 {
 		return "0"
 	}
-	digits, negative := strings.CutPrefix(s.bigInt(number), "-")
-	exponent := int(int32(s.uint(s.mustField(v, "exp", reflect.Int32).at, 4)))
+	digits, negative := strings.CutPrefix(sf.bigInt(number), "-")
+	exponent := int(int32(sf.mem.uint(sf.types.mustField(v, "exp", reflect.Int32).at, 4)))
 
 	switch {
 	case !isInteger(digits) || exponent > maxExponent || exponent < -maxExponent:
@@ -91,23 +91,23 @@ func (s *State) decimalText(v value) string {
 }
 
 // netipText formats a valid Addr, AddrPort or Prefix.
-func (s *State) netipText(v value) string {
+func (sf *scalarFormatter) netipText(v value) string {
 	if v.t.is("net/netip", "addr", "z") {
-		if addr := s.netipAddr(v); addr.IsValid() {
+		if addr := sf.netipAddr(v); addr.IsValid() {
 			return printable(addr.String())
 		}
 		return ""
 	}
 
-	addr := s.netipAddr(s.mustField(v, "ip", reflect.Struct))
+	addr := sf.netipAddr(sf.types.mustField(v, "ip", reflect.Struct))
 	switch {
 	case !addr.IsValid():
 		return ""
 	case v.t.is("net/netip", "port"):
-		port := s.uint(s.mustField(v, "port", reflect.Uint16).at, 2)
+		port := sf.mem.uint(sf.types.mustField(v, "port", reflect.Uint16).at, 2)
 		return printable(netip.AddrPortFrom(addr, uint16(port)).String())
 	}
-	bits := int(s.uint(s.mustField(v, "bitsPlusOne", reflect.Uint8).at, 1)) - 1
+	bits := int(sf.mem.uint(sf.types.mustField(v, "bitsPlusOne", reflect.Uint8).at, 1)) - 1
 	if bits < 0 {
 		return ""
 	}
@@ -117,42 +117,42 @@ func (s *State) netipText(v value) string {
 // maxZoneBytes bounds the zone of an IPv6 address.
 const maxZoneBytes = 256
 
-func (s *State) netipAddr(v value) netip.Addr {
-	detail := s.pointee(s.mustField(s.mustField(v, "z", reflect.Struct), "value", reflect.Pointer))
+func (sf *scalarFormatter) netipAddr(v value) netip.Addr {
+	detail := sf.types.pointee(sf.types.mustField(sf.types.mustField(v, "z", reflect.Struct), "value", reflect.Pointer))
 	if detail.at == 0 {
 		return netip.Addr{}
 	}
 
 	var b [16]byte
-	number := s.mustField(v, "addr", reflect.Struct)
-	binary.BigEndian.PutUint64(b[:8], s.word(s.mustField(number, "hi", reflect.Uint64).at))
-	binary.BigEndian.PutUint64(b[8:], s.word(s.mustField(number, "lo", reflect.Uint64).at))
-	if !s.isSet(detail, "isV6") {
+	number := sf.types.mustField(v, "addr", reflect.Struct)
+	binary.BigEndian.PutUint64(b[:8], sf.mem.word(sf.types.mustField(number, "hi", reflect.Uint64).at))
+	binary.BigEndian.PutUint64(b[8:], sf.mem.word(sf.types.mustField(number, "lo", reflect.Uint64).at))
+	if !sf.types.isSet(detail, "isV6") {
 		return netip.AddrFrom16(b).Unmap()
 	}
 
-	zone := s.mustField(detail, "zoneV6", reflect.String)
-	length := s.word(zone.at + wordSize)
+	zone := sf.types.mustField(detail, "zoneV6", reflect.String)
+	length := sf.mem.word(zone.at + wordSize)
 	if length > maxZoneBytes {
 		return netip.Addr{}
 	}
-	return netip.AddrFrom16(b).WithZone(string(s.bytes(s.word(zone.at), length)))
+	return netip.AddrFrom16(b).WithZone(string(sf.mem.bytes(sf.mem.word(zone.at), length)))
 }
 
 // plainly calls do with Options.Familiar off.
-func (s *State) plainly(do func()) {
-	was := s.options.Familiar
-	s.options.Familiar = false
-	defer func() { s.options.Familiar = was }()
+func (vw *viewer) plainly(do func()) {
+	was := vw.familiar
+	vw.familiar = false
+	defer func() { vw.familiar = was }()
 	do()
 }
 
 // keyTexts returns the two texts by which a path can name a key.
-func (s *State) keyTexts(key value) (plain, familiar string) {
-	s.plainly(func() {
-		plain = s.inline(key, keyLimits)
-		s.options.Familiar = true
-		familiar = s.inline(key, keyLimits)
+func (fm *formatter) keyTexts(key value) (plain, familiar string) {
+	fm.views.plainly(func() {
+		plain = fm.inline(key, keyLimits)
+		fm.views.familiar = true
+		familiar = fm.inline(key, keyLimits)
 	})
 	return plain, familiar
 }

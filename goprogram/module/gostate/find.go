@@ -2,21 +2,28 @@ package gostate
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 )
 
+// pathFinder finds the value that a path names, or explains why there is none.
+type pathFinder struct {
+	types   *typeReader
+	renames *renameTable
+	views   *viewer
+	format  *formatter
+}
+
 // find returns the value that the labels lead to, and its path as Show writes it.
-func (s *State) find(labels []string) (w view, path string, err error) {
-	w = s.view(s.root)
+func (pf *pathFinder) find(root value, labels []string) (w view, path string, err error) {
+	w = pf.views.view(root)
 	for _, label := range labels {
 		var found *item
-		if reason := catchUnreadable(func() { found = s.findItem(w, label) }); reason != "" {
+		if reason := catchUnreadable(func() { found = pf.findItem(w, label) }); reason != "" {
 			return w, path, fmt.Errorf("%s cannot be read: %w", nameOf(path), reason)
 		}
 		if found == nil {
-			return w, path, s.notFound(w, path, label)
+			return w, path, pf.notFound(w, path, label)
 		}
 		path = join(path, step(w.form, found.label))
 		w = found.view
@@ -24,21 +31,21 @@ func (s *State) find(labels []string) (w view, path string, err error) {
 	return w, path, nil
 }
 
-func (s *State) findItem(w view, label string) *item {
+func (pf *pathFinder) findItem(w view, label string) *item {
 	switch w.form {
 	case recordForm:
-		if f, ok := s.findField(w, label); ok {
-			return &item{f.name, s.view(f.value)}
+		if f, ok := pf.findField(w, label); ok {
+			return &item{f.name, pf.views.view(f.value)}
 		}
 	case listForm:
 		if field, text, selects := strings.Cut(label, "="); selects {
-			return s.findElement(w, label, strings.TrimSpace(field), strings.TrimSpace(text))
+			return pf.findElement(w, label, strings.TrimSpace(field), strings.TrimSpace(text))
 		}
 		index, err := strconv.Atoi(label)
 		if err != nil || index < 0 {
 			return nil
 		}
-		if items, _, _ := s.items(w, index, 1); len(items) > 0 {
+		if items, _, _ := pf.format.items(w, index, 1); len(items) > 0 {
 			return &items[0]
 		}
 	case tableForm:
@@ -46,13 +53,13 @@ func (s *State) findItem(w view, label string) *item {
 		var otherwise *item
 		quoted := strconv.Quote(label)
 		for key, elem := range w.each {
-			switch plain, familiar := s.keyTexts(key); {
+			switch plain, familiar := pf.format.keyTexts(key); {
 			case label == plain:
-				return &item{label, s.view(elem)}
+				return &item{label, pf.views.view(elem)}
 			case label == familiar:
-				otherwise = &item{label, s.view(elem)}
+				otherwise = &item{label, pf.views.view(elem)}
 			case quoted == plain:
-				otherwise = &item{quoted, s.view(elem)}
+				otherwise = &item{quoted, pf.views.view(elem)}
 			}
 		}
 		return otherwise
@@ -64,9 +71,9 @@ func (s *State) findItem(w view, label string) *item {
 const maxEmbedding = 8
 
 // findField is like selectField, but also tries the field's names in another version.
-func (s *State) findField(w view, name string) (_ namedValue, ok bool) {
-	for _, name := range append([]string{name}, s.otherNames(name)...) {
-		if f, ok := s.selectField(w, name); ok {
+func (pf *pathFinder) findField(w view, name string) (_ namedValue, ok bool) {
+	for _, name := range append([]string{name}, pf.renames.otherNames(name)...) {
+		if f, ok := pf.selectField(w, name); ok {
 			return f, true
 		}
 	}
@@ -74,7 +81,7 @@ func (s *State) findField(w view, name string) (_ namedValue, ok bool) {
 }
 
 // selectField returns a record's field as Go selects it. The name of a promoted one begins with its embedded structs.
-func (s *State) selectField(w view, name string) (_ namedValue, ok bool) {
+func (pf *pathFinder) selectField(w view, name string) (_ namedValue, ok bool) {
 	type embedded struct {
 		prefix string
 		view   view
@@ -90,8 +97,8 @@ func (s *State) selectField(w view, name string) (_ namedValue, ok bool) {
 				case isHidden(f.t):
 				case f.name == name:
 					found = append(found, namedValue{e.prefix + name, f.value})
-				case s.isEmbedded(e.view.plain, f.name):
-					next = append(next, embedded{prefix: e.prefix + f.name + ".", view: s.view(f.value)})
+				case pf.types.isEmbedded(e.view.plain, f.name):
+					next = append(next, embedded{prefix: e.prefix + f.name + ".", view: pf.views.view(f.value)})
 				}
 			}
 		}
@@ -103,43 +110,31 @@ func (s *State) selectField(w view, name string) (_ namedValue, ok bool) {
 	return namedValue{}, false
 }
 
-// isEmbedded reports whether t, which may be nil, is a struct that embeds a field of that name.
-func (s *State) isEmbedded(t *goType, name string) bool {
-	if t == nil {
-		return false
-	}
-	i := slices.IndexFunc(t.fields, func(f structField) bool { return f.name == name })
-	if i < 0 {
-		return false
-	}
-	_, embedded := s.fieldDetails(t, i)
-	return embedded
-}
-
 // findElement returns the first element of a list whose field reads as text. An empty field is the element itself.
 // Unlike a position, that follows an element of a B-tree while others come and go.
-func (s *State) findElement(list view, label, field, text string) *item {
+func (pf *pathFinder) findElement(list view, label, field, text string) *item {
 	for _, elem := range list.each {
 		key := elem
 		if field != "" {
-			f, ok := s.findField(s.view(elem), field)
+			f, ok := pf.findField(pf.views.view(elem), field)
 			if !ok {
 				continue
 			}
 			key = f.value
 		}
 
-		if plain, familiar := s.keyTexts(key); text == plain || text == familiar || strconv.Quote(text) == plain {
-			return &item{label, s.view(elem)}
+		plain, familiar := pf.format.keyTexts(key)
+		if text == plain || text == familiar || strconv.Quote(text) == plain {
+			return &item{label, pf.views.view(elem)}
 		}
 	}
 	return nil
 }
 
 // notFound returns the error for a label that w lacks. It says what w has.
-func (s *State) notFound(w view, path, label string) error {
+func (pf *pathFinder) notFound(w view, path, label string) error {
 	const examples = 12
-	items, total, _ := s.items(w, 0, examples)
+	items, total, _ := pf.format.items(w, 0, examples)
 	var labels []string
 	for _, item := range items {
 		labels = append(labels, item.label)
@@ -162,5 +157,5 @@ func (s *State) notFound(w view, path, label string) error {
 		}
 		return pathError("%s has no element %s: its length is %d", name, label, total)
 	}
-	return pathError("%s has no part %s: it is %s", name, label, s.inlineView(w, changeLimits))
+	return pathError("%s has no part %s: it is %s", name, label, pf.format.inlineView(w, changeLimits))
 }

@@ -42,7 +42,7 @@ func (c *comparison) enterType(t *goType) {
 	}
 
 	var layout string
-	switch shape := c.a.shapeOf(t); {
+	switch shape := c.a.shapes.shapeOf(t); {
 	case shape.heap:
 		layout = "the order of a heap"
 	case shape.node != nil:
@@ -64,7 +64,7 @@ func (c *comparison) enterField(t *goType, name string) {
 	}
 
 	var layout string
-	switch role := c.a.roleOf(t, name); {
+	switch role := c.a.shapes.roleOf(t, name); {
 	case role == towerRole, role == levelRole:
 		layout = "the levels of a skip list"
 	case role == bucketRole && c.twins.Rehashed:

@@ -29,42 +29,42 @@ const (
 )
 
 // objectSize returns the size of the heap's object that begins at an address, or 0 if that is not known.
-func (s *State) objectSize(at uint64) uint64 {
-	if s.spans == nil {
-		s.spans = s.findSpans()
+func (r *runtimeReader) objectSize(at uint64) uint64 {
+	if r.spans == nil {
+		r.spans = r.findSpans()
 	}
-	i, _ := slices.BinarySearchFunc(s.spans, at+1, func(h heapSpan, at uint64) int { return cmp.Compare(h.start, at) })
+	i, _ := slices.BinarySearchFunc(r.spans, at+1, func(h heapSpan, at uint64) int { return cmp.Compare(h.start, at) })
 	if i == 0 {
 		return 0
 	}
-	if h := s.spans[i-1]; at < h.end && (at-h.start)%h.objectSize == 0 {
+	if h := r.spans[i-1]; at < h.end && (at-h.start)%h.objectSize == 0 {
 		return h.objectSize
 	}
 	return 0
 }
 
 // findSpans searches the runtime's variables for its list of all spans, and returns those of small objects in order.
-func (s *State) findSpans() []heapSpan {
+func (r *runtimeReader) findSpans() []heapSpan {
 	spans := []heapSpan{}
-	from, to := s.word(s.module+moduleVariables*wordSize), s.word(s.module+moduleVariablesEnd*wordSize)
+	from, to := r.variablesStart(), r.mem.word(r.sections.module+moduleVariablesEnd*wordSize)
 	for at := from; at < to && len(spans) == 0; at += wordSize {
-		list := s.word(at)
-		if list < to || list >= s.size() || list%wordSize != 0 {
+		list := r.mem.word(at)
+		if list < to || list >= r.mem.size() || list%wordSize != 0 {
 			continue
 		}
-		length, capacity := s.word(at+wordSize), s.word(at+2*wordSize)
-		if length == 0 || length > capacity || capacity < spanListCapacity || capacity > (s.size()-list)/wordSize {
+		length, capacity := r.mem.word(at+wordSize), r.mem.word(at+2*wordSize)
+		if length == 0 || length > capacity || capacity < spanListCapacity || capacity > (r.mem.size()-list)/wordSize {
 			continue
 		}
 
-		s.spanList, s.spanCount = list, length
+		r.spanList, r.spanCount = list, length
 		for i := range length {
-			span := s.word(list + i*wordSize)
-			if span < to || span > s.size()-spanObjectSize-wordSize { // it is another slice
+			span := r.mem.word(list + i*wordSize)
+			if span < to || span > r.mem.size()-spanObjectSize-wordSize { // it is another slice
 				spans = spans[:0]
 				break
 			}
-			if h, ok := s.readSpan(span); ok {
+			if h, ok := r.readSpan(span); ok {
 				spans = append(spans, h)
 			}
 		}
@@ -75,14 +75,14 @@ func (s *State) findSpans() []heapSpan {
 
 // readSpan reads a span that is in use for small objects. Its fields must agree with each other, so that another layout
 // gives no span rather than a wrong one.
-func (s *State) readSpan(at uint64) (h heapSpan, ok bool) {
-	h.start, h.objectSize = s.word(at+spanStart), s.word(at+spanObjectSize)
-	if s.uint(at+spanState, 1) != spanInUse || h.objectSize == 0 || h.objectSize > math.MaxUint16 {
+func (r *runtimeReader) readSpan(at uint64) (h heapSpan, ok bool) {
+	h.start, h.objectSize = r.mem.word(at+spanStart), r.mem.word(at+spanObjectSize)
+	if r.mem.uint(at+spanState, 1) != spanInUse || h.objectSize == 0 || h.objectSize > math.MaxUint16 {
 		return h, false
 	}
 
-	bytes := s.uint(at+spanObjects, 2) * h.objectSize
+	bytes := r.mem.uint(at+spanObjects, 2) * h.objectSize
 	h.end = h.start + bytes
-	fits := h.start%heapPageSize == 0 && bytes <= s.word(at+spanPages)*heapPageSize
-	return h, fits && s.uint(at+spanDivisor, 4) == math.MaxUint32/h.objectSize+1
+	fits := h.start%heapPageSize == 0 && bytes <= r.mem.word(at+spanPages)*heapPageSize
+	return h, fits && r.mem.uint(at+spanDivisor, 4) == math.MaxUint32/h.objectSize+1
 }

@@ -102,20 +102,20 @@ func (c *comparison) isIdentical(before, after value) (same bool) {
 func (c *comparison) sameValues(before, after value) bool {
 	// Package reflect makes descriptors in the heap, where an address may stand for two types.
 	t := before.t
-	isOneType := t.at == after.t.at && t.at < c.a.staticEnd
+	isOneType := t.at == after.t.at && t.at < c.a.sections.staticEnd
 	return isOneType && c.sameBytes(before.at, after.at, t.size) && c.sameTargets(t, before.at, after.at)
 }
 
 // sameBytes reports whether the first state has the n bytes at x that the second has at y.
 func (c *comparison) sameBytes(x, y, n uint64) bool {
-	c.a.check(x, n, 1)
+	c.a.mem.check(x, n, 1)
 	c.shortcut.objectsLeft -= 1 + int(n/PageSize)
 	if c.shortcut.objectsLeft < 0 {
 		return false
 	}
 
 	for n > 0 {
-		a, b := c.a.rest(x), c.b.rest(y)
+		a, b := c.a.mem.rest(x), c.b.mem.rest(y)
 		length := min(n, uint64(len(a)), uint64(len(b)))
 		if !bytes.Equal(a[:length], b[:length]) {
 			return false
@@ -127,7 +127,7 @@ func (c *comparison) sameBytes(x, y, n uint64) bool {
 
 // sameObjects is isIdentical for n values that both states have at one address.
 func (c *comparison) sameObjects(t *goType, at, n uint64) bool {
-	c.a.check(at, n, t.size)
+	c.a.mem.check(at, n, t.size)
 	return !c.shortcut.isWanted(at, n*t.size) && c.sameBytes(at, at, n*t.size) && c.sameItemTargets(t, at, at, n)
 }
 
@@ -147,9 +147,9 @@ func (c *comparison) sameTargets(t *goType, x, y uint64) bool {
 	case !t.pointers:
 		return true
 	case t.kind == reflect.Array:
-		return c.sameItemTargets(s.elem(t), x, y, s.part(t, 2))
+		return c.sameItemTargets(s.types.elem(t), x, y, s.types.part(t, 2))
 	case t.kind == reflect.Struct:
-		for _, f := range s.pointerFields(t) {
+		for _, f := range s.types.pointerFields(t) {
 			if !c.sameTargets(f.t, x+f.at, y+f.at) {
 				return false
 			}
@@ -157,33 +157,33 @@ func (c *comparison) sameTargets(t *goType, x, y uint64) bool {
 		return true
 	}
 
-	switch target := s.word(x); {
+	switch target := s.mem.word(x); {
 	case target == 0:
 		return true
 	case t.kind == reflect.String:
-		return c.sameBytes(target, target, s.word(x+wordSize))
+		return c.sameBytes(target, target, s.mem.word(x+wordSize))
 	case t.kind == reflect.Slice:
-		return c.sameObjects(s.elem(t), target, s.word(x+wordSize))
+		return c.sameObjects(s.types.elem(t), target, s.mem.word(x+wordSize))
 	case t.kind == reflect.Pointer:
-		return !s.hasHiddenPart(t) && c.sameObjects(s.elem(t), target, 1)
+		return !s.types.hasHiddenPart(t) && c.sameObjects(s.types.elem(t), target, 1)
 	case t.kind == reflect.Map:
 		return c.sameSmallMaps(t, target)
 	case t.kind == reflect.Interface:
-		return c.sameValues(s.dynamic(value{t, x}), c.b.dynamic(value{t, y}))
+		return c.sameValues(s.types.dynamic(value{t, x}), c.b.types.dynamic(value{t, y}))
 	}
 	return false // the types of a function, a channel and an unsafe.Pointer do not say what they reach
 }
 
 // pointerFields returns the fields of a struct that contain pointers, with their offsets as addresses.
-func (s *State) pointerFields(t *goType) []value {
-	s.spend(uint64(len(t.fields)))
+func (r *typeReader) pointerFields(t *goType) []value {
+	r.mem.spend(uint64(len(t.fields)))
 	if t.withPointers != nil {
 		return t.withPointers
 	}
 
 	var fields []value
 	for _, f := range t.fields {
-		if field := (value{s.typeAt(f.typeAt), f.offset}); field.t.pointers {
+		if field := (value{r.typeAt(f.typeAt), f.offset}); field.t.pointers {
 			fields = append(fields, field)
 		}
 	}
@@ -192,19 +192,19 @@ func (s *State) pointerFields(t *goType) []value {
 }
 
 // hasHiddenPart reports whether a pointer of the type t leads to more than that type says.
-func (s *State) hasHiddenPart(t *goType) bool {
-	return t.name == "slog.stringptr" || t.name == "slog.groupptr" || isTimer(s.elem(t))
+func (r *typeReader) hasHiddenPart(t *goType) bool {
+	return t.name == "slog.stringptr" || t.name == "slog.groupptr" || isTimer(r.elem(t))
 }
 
 // sameSmallMaps is isIdentical for a map that has at most one group.
 func (c *comparison) sameSmallMaps(t *goType, header uint64) bool {
 	s := c.a
-	isSmall := s.word(header+mapDirectoryLength) == 0
+	isSmall := s.mem.word(header+mapDirectoryLength) == 0
 	if !isSmall || c.shortcut.isWanted(header, 1) || !c.sameBytes(header, header, mapDirectoryLength+wordSize) {
 		return false
 	}
-	group := s.word(header + mapDirectory)
-	return group == 0 || c.sameObjects(s.typeAt(s.part(t, 2)), group, 1)
+	group := s.mem.word(header + mapDirectory)
+	return group == 0 || c.sameObjects(s.types.typeAt(s.types.part(t, 2)), group, 1)
 }
 
 // dropIdentical removes the entries that two tables have at the same place, and that are identical.

@@ -23,41 +23,41 @@ func step(f form, label string) string {
 
 // items returns at most limit items of w in order, from position from on, and the number of all its items. Its memory
 // grows with from and limit, not with that number.
-func (s *State) items(w view, from, limit int) (items []item, total int, reason unreadable) {
+func (fm *formatter) items(w view, from, limit int) (items []item, total int, reason unreadable) {
 	reason = catchUnreadable(func() {
 		switch w.form {
 		case recordForm:
-			items, total = s.fieldItems(w, from, limit)
+			items, total = fm.fieldItems(w, from, limit)
 		case listForm:
 			for _, elem := range w.each {
 				if total >= from && len(items) < limit {
-					items = append(items, item{strconv.Itoa(total), s.view(elem)})
+					items = append(items, item{strconv.Itoa(total), fm.views.view(elem)})
 				}
 				total++
 			}
 		case tableForm:
 			var first []entry
-			first, total = s.firstEntries(w, from+limit)
+			first, total = fm.firstEntries(w, from+limit)
 			for _, e := range first[min(from, len(first)):] {
-				items = append(items, item{e.key, s.view(e.elem)})
+				items = append(items, item{e.key, fm.views.view(e.elem)})
 			}
 		}
 	})
 	return items, total, reason
 }
 
-func (s *State) fieldItems(w view, from, limit int) (items []item, total int) {
-	for _, f := range s.inMatchOrder(w.fields) {
+func (fm *formatter) fieldItems(w view, from, limit int) (items []item, total int) {
+	for _, f := range fm.inMatchOrder(w.fields) {
 		// Entries are matched by the texts of their keys, which must not depend on what an upgrade may lose.
-		if s.matching && s.declarationOf(w, f.name) != "" {
+		if fm.views.matching && fm.declared.declarationOf(w, f.name) != "" {
 			continue
 		}
-		v := s.view(f.value)
+		v := fm.views.view(f.value)
 		if v.form == hiddenForm {
 			continue
 		}
 		if total >= from && len(items) < limit {
-			items = append(items, item{s.matchLabel(f.name), v})
+			items = append(items, item{fm.matchLabel(f.name), v})
 		}
 		total++
 	}
@@ -71,10 +71,10 @@ type entry struct {
 }
 
 // firstEntries returns the n entries of a table that have the lowest keys, in order, and the number of all entries.
-func (s *State) firstEntries(w view, n int) (first []entry, total int) {
+func (fm *formatter) firstEntries(w view, n int) (first []entry, total int) {
 	trimmed := false
 	trim := func() {
-		s.sortEntries(first)
+		fm.sortEntries(first)
 		first = first[:min(n, len(first))]
 	}
 
@@ -82,7 +82,7 @@ func (s *State) firstEntries(w view, n int) (first []entry, total int) {
 		if total++; n == 0 {
 			continue
 		}
-		text := s.inline(key, keyLimits)
+		text := fm.inline(key, keyLimits)
 		if trimmed && compareKeys(text, first[n-1].key) > 0 {
 			continue
 		}
@@ -96,13 +96,13 @@ func (s *State) firstEntries(w view, n int) (first []entry, total int) {
 }
 
 // sortEntries sorts by keys. Pointers and NaNs can be different keys with one text; then the elements decide.
-func (s *State) sortEntries(entries []entry) {
-	s.spend(uint64(len(entries)))
+func (fm *formatter) sortEntries(entries []entry) {
+	fm.mem.spend(uint64(len(entries)))
 	slices.SortFunc(entries, func(a, b entry) int {
 		if c := compareKeys(a.key, b.key); c != 0 {
 			return c
 		}
-		return strings.Compare(s.inline(a.elem, changeLimits), s.inline(b.elem, changeLimits))
+		return strings.Compare(fm.inline(a.elem, changeLimits), fm.inline(b.elem, changeLimits))
 	})
 }
 

@@ -20,7 +20,7 @@ type Latent struct {
 
 // seeksLatent reports whether a change at the current path may be a Latent. The rows of a database never are.
 func (c *comparison) seeksLatent() bool {
-	return c.a.ignoresLayout() && c.twins.IsLatent != nil && !c.scope.inDatabase
+	return c.twins.ignoresLayout() && c.twins.IsLatent != nil && !c.scope.inDatabase
 }
 
 // takeLatent records the change at the current path if it is a Latent, and reports whether it is. One view may be nil.
@@ -54,7 +54,7 @@ func (c *comparison) addLatent(l Latent, before, after *view) {
 // classify returns Latent.Shape and Latent.Wider for two values.
 func (c *comparison) classify(before, after *view) (shape, wider accept.Shapes) {
 	isAbsent := func(w *view) bool { return w == nil || w.form == leafForm && w.text == "nil" }
-	old, now := c.a.contentOf(before, 0), c.b.contentOf(after, 0)
+	old, now := c.a.views.contentOf(before, 0), c.b.views.contentOf(after, 0)
 
 	switch {
 	case isAbsent(after) && before != nil, old == hasData && now != hasData:
@@ -82,7 +82,7 @@ const (
 )
 
 // contentOf returns the content of w, which may be nil.
-func (s *State) contentOf(w *view, depth int) (most content) {
+func (vw *viewer) contentOf(w *view, depth int) (most content) {
 	const maxDepth = 16 // pointers may form a cycle
 	is := func(kind reflect.Kind) bool { return w.plain != nil && w.plain.kind == kind }
 
@@ -93,13 +93,13 @@ func (s *State) contentOf(w *view, depth int) (most content) {
 		return emptyCollection
 	case w.form == leafForm && slices.Contains(zeroTexts, w.text), w.form == stringForm && w.length == 0:
 		return zeroValue
-	case w.isBytes && is(reflect.Array) && s.isZero(value{w.plain, w.data}):
+	case w.isBytes && is(reflect.Array) && vw.mem.isZero(value{w.plain, w.data}):
 		return zeroValue
 	case w.form == leafForm || w.form == stringForm || depth > maxDepth:
 		return hasData
 	case w.form == recordForm:
 		for i := 0; i < len(w.fields) && most != hasData; i++ {
-			most = max(most, s.contentOf(new(s.view(w.fields[i].value)), depth+1))
+			most = max(most, vw.contentOf(new(vw.view(w.fields[i].value)), depth+1))
 		}
 		return most
 	}
@@ -109,7 +109,7 @@ func (s *State) contentOf(w *view, depth int) (most content) {
 		most = emptyCollection
 	}
 	for _, elem := range w.each {
-		inner := s.contentOf(new(s.view(elem)), depth+1)
+		inner := vw.contentOf(new(vw.view(elem)), depth+1)
 		if inner == hasData || inner == zeroValue && !is(reflect.Array) {
 			return hasData
 		}
@@ -127,11 +127,11 @@ func (c *comparison) compareOrders(before, after view) {
 		return
 	}
 
-	a, b := c.a.collect(before), c.b.collect(after)
+	a, b := c.a.matcher.collect(before), c.b.matcher.collect(after)
 	if len(a.items) != len(b.items) {
 		return
 	}
-	left, right := c.a.sortedIndices(a), c.b.sortedIndices(b)
+	left, right := c.a.matcher.sortedIndices(a), c.b.matcher.sortedIndices(b)
 	readAlike := func(i, j int) bool { return a.items[i].hash == b.items[j].hash }
 	if slices.Equal(left, right) || !slices.EqualFunc(left, right, readAlike) {
 		return
@@ -152,9 +152,9 @@ func (c *comparison) compareOrders(before, after view) {
 }
 
 // sortedIndices gives the elements of a list hashes, and returns their indices in the order of those.
-func (s *State) sortedIndices(c collected) (indices []int) {
+func (m *matcher) sortedIndices(c collected) (indices []int) {
 	for i := range c.items {
-		c.items[i].hash = hashOf(s.matchText(c.elem(i), inlineLimits{values: 128, items: 32, bytes: 256}))
+		c.items[i].hash = hashOf(m.format.matchText(c.elem(i), inlineLimits{values: 128, items: 32, bytes: 256}))
 		indices = append(indices, i)
 	}
 	slices.SortStableFunc(indices, func(i, j int) int { return cmp.Compare(c.items[i].hash, c.items[j].hash) })
@@ -172,10 +172,10 @@ func (c *comparison) subject() string {
 		fields = "." + step.name + fields
 		switch {
 		case isUnnamed(step.in):
-		case c.a.shapeOf(step.in).own:
-			return strings.TrimSuffix(c.a.declaredName(step.in)+fields+"/"+innermost, "/")
+		case c.a.shapes.shapeOf(step.in).own:
+			return strings.TrimSuffix(c.a.shapes.declaredName(step.in)+fields+"/"+innermost, "/")
 		default:
-			outermost = c.a.declaredName(step.in) + fields
+			outermost = c.a.shapes.declaredName(step.in) + fields
 			innermost = cmp.Or(innermost, outermost)
 			fields = ""
 		}
@@ -197,7 +197,7 @@ func (c *comparison) isExcusedByType() (excused bool) {
 		}
 
 		// A line that begins with a field of the machine is a path.
-		name, root := c.a.declaredName(step.in), c.path[1].in
+		name, root := c.a.shapes.declaredName(step.in), c.path[1].in
 		if root == nil || !root.is(root.pkg, name) {
 			excused = c.twins.ExcusesIn(name, fieldOfPath(c.path[i:])) || excused
 		}
@@ -213,13 +213,13 @@ func (c *comparison) isExcusedByType() (excused bool) {
 func isUnnamed(t *goType) bool { return strings.HasPrefix(t.name, "struct {") }
 
 // declaredName returns the name of a struct without type arguments. It has its package, unless that is the built one.
-func (s *State) declaredName(t *goType) string {
-	if node := s.shapeOf(t).elementOf; node != nil {
+func (sc *shapeClassifier) declaredName(t *goType) string {
+	if node := sc.shapeOf(t).elementOf; node != nil {
 		t = node.declared
 	}
 
 	name, _, _ := strings.Cut(t.name, "[")
-	if own := s.program.own; len(own) > 0 && t.at != 0 && importPath(s.packageOf(t)) == own[len(own)-1] {
+	if own := sc.program.own; len(own) > 0 && t.at != 0 && importPath(sc.types.packageOf(t)) == own[len(own)-1] {
 		_, name, _ = strings.Cut(name, ".")
 	}
 	return name

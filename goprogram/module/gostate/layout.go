@@ -6,12 +6,22 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/goprogram/library"
+	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
 // Twins may hold equal elements in containers of different shapes: a skip list draws its levels at random, and a tree's
 // rotations follow the order of insertion. This file recognizes such containers by their structure and the usual names
 // of their fields. A wrong guess turns a violation into a warning, so in the user's own types a name only makes a field
 // a candidate, which the structure must confirm (derived.go).
+
+// shapeClassifier decides from a type alone whether it may be a part of such a container, and what its fields are for.
+type shapeClassifier struct {
+	types    *typeReader
+	declared *declarationReader
+	program  *Program
+	// local is TwinOptions.Local of the running comparison.
+	local []metadata.Field
+}
 
 // shape is what a type says about its layout.
 type shape struct {
@@ -51,86 +61,35 @@ const (
 
 // shapeOf returns the shape of t. It depends on the fields that are local, which are the same for all states of a
 // module.
-func (s *State) shapeOf(t *goType) *shape {
+func (sc *shapeClassifier) shapeOf(t *goType) *shape {
 	if t.shape != nil {
 		return t.shape
 	}
 
-	t.shape = &shape{heap: s.isHeap(t), generator: library.Of(t.pkg).Kind == library.Random}
+	t.shape = &shape{heap: sc.isHeap(t), generator: library.Of(t.pkg).Kind == library.Random}
 	if t.kind == reflect.Struct && t.at != 0 {
-		t.shape.own = s.isOwn(t) || slices.Contains(s.program.own, importPath(t.pkg))
-		t.shape.bTree = s.bTreeFields(t, t.shape.own)
-		t.shape.heapField = s.heapFieldOf(t)
+		t.shape.own = sc.declared.isOwn(t) || slices.Contains(sc.program.own, importPath(t.pkg))
+		t.shape.bTree = sc.bTreeFields(t, t.shape.own)
+		t.shape.heapField = sc.heapFieldOf(t)
 		if !t.shape.own {
-			t.shape.telemetry = s.telemetryOf(t)
+			t.shape.telemetry = sc.types.telemetryOf(t)
 		}
 	}
-	if node, ok := s.treeLinks(t); ok {
+	if node, ok := sc.treeLinks(t); ok {
 		t.shape.node = &node
 		node.element.shape = &shape{own: t.shape.own, elementOf: &node}
 	}
 	if t.shape.heap {
-		s.markHeapElements(t)
+		sc.markHeapElements(t)
 	}
 	return t.shape
 }
 
-// containerView returns the view of a heap, a binary tree or a generator of random numbers, if layout is ignored.
-func (s *State) containerView(v value) (w view, ok bool) {
-	shape := s.shapeOf(v.t)
-	if shape.heap {
-		s.noteHeap(v)
-	}
-
-	switch {
-	case !s.twins.elementsOnly:
-	case shape.heap, s.twins.Unordered && v.t.kind == reflect.Slice:
-		return s.sortedView(v), true
-	case shape.node != nil:
-		return s.treeView(v, shape.node), true
-	case shape.generator:
-		return view{form: hiddenForm}, true
-	}
-	return view{}, false
-}
-
-// removeLayout leaves those fields in the view of the struct v that may hold elements. A skip list's tower becomes its
-// lowest link.
-func (s *State) removeLayout(v value, w *view) {
-	shape := s.shapeOf(v.t)
-	if shape.bTree != nil {
-		w.bTree = v
-	}
-
-	kept := w.fields[:0]
-	for _, f := range w.fields {
-		role := s.roleOf(v.t, f.name)
-		isIndex := role == indexRole && shape.inHeap
-		isCandidate := isIndex || role == levelRole || role == balanceRole
-
-		switch {
-		case role == layoutRole, isIndex && !shape.own, role == bucketRole && s.twins.Rehashed:
-		case isCandidate && s.matching: // equal elements must have equal texts
-		case isCandidate:
-			if w.derived == nil {
-				w.derived = map[string]formulas{}
-			}
-			w.derived[f.name] = s.derivation(v, f, role)
-			kept = append(kept, f)
-		case role == towerRole:
-			kept = append(kept, namedValue{f.name, s.lowestLink(f.value)})
-		default:
-			kept = append(kept, f)
-		}
-	}
-	w.fields = kept
-}
-
 // roleOf returns the role of a field of the struct t.
-func (s *State) roleOf(t *goType, field string) role {
-	shape := s.shapeOf(t)
+func (sc *shapeClassifier) roleOf(t *goType, field string) role {
+	shape := sc.shapeOf(t)
 	if shape.roles == nil {
-		shape.roles = s.rolesOf(t)
+		shape.roles = sc.rolesOf(t)
 	}
 	return shape.roles[field]
 }
@@ -139,19 +98,21 @@ func (s *State) roleOf(t *goType, field string) role {
 //
 // Its names only select candidates for the structure to confirm, so an unusual name errs towards a violation. Buckets
 // are the exception: any list beside a value of hash/maphash may count as such, which errs towards a warning.
-func (s *State) ownRolesOf(t *goType) map[string]role {
-	inSkipList := s.leadsToTower(t, 1)
-	hasSeed := s.anyField(t, 0, func(f structField) bool { return s.typeAt(f.typeAt).pkg == "hash/maphash" })
+func (sc *shapeClassifier) ownRolesOf(t *goType) map[string]role {
+	inSkipList := sc.leadsToTower(t, 1)
+	hasSeed := sc.types.anyField(t, 0, func(f structField) bool {
+		return sc.types.typeAt(f.typeAt).pkg == "hash/maphash"
+	})
 
 	roles := map[string]role{}
 	for i, f := range t.fields {
-		field := s.typeAt(f.typeAt)
+		field := sc.types.typeAt(f.typeAt)
 		number, list := isNumber(field), field.kind == reflect.Slice || field.kind == reflect.Array
 
 		switch {
-		case s.isTagged(t, i):
+		case sc.types.isTagged(t, i):
 			roles[f.name] = layoutRole
-		case s.isTower(f.name, field):
+		case sc.isTower(f.name, field):
 			roles[f.name] = towerRole
 		case t.shape.elementOf != nil && mayBalance(f.name, field):
 			roles[f.name] = balanceRole
@@ -159,7 +120,7 @@ func (s *State) ownRolesOf(t *goType) map[string]role {
 			roles[f.name] = levelRole
 		case number && library.IndexName.MatchString(f.name):
 			roles[f.name] = indexRole
-		case list && hasSeed && s.mayBeBuckets(field):
+		case list && hasSeed && sc.mayBeBuckets(field):
 			roles[f.name] = bucketRole
 		}
 	}
@@ -170,53 +131,43 @@ func (s *State) ownRolesOf(t *goType) map[string]role {
 //
 // A library's containers keep seeds and scratch pointers that follow from no structure, so there the usual name of a
 // field is enough. That errs towards a warning if such a field holds data.
-func (s *State) rolesOf(t *goType) map[string]role {
+func (sc *shapeClassifier) rolesOf(t *goType) map[string]role {
 	if t.shape.own {
-		return s.ownRolesOf(t)
+		return sc.ownRolesOf(t)
 	}
 
-	inSkipList := s.leadsToTower(t, 2)
+	inSkipList := sc.leadsToTower(t, 2)
 	holdsTree := slices.ContainsFunc(t.fields, func(f structField) bool {
-		field := s.typeAt(f.typeAt)
-		return field.kind == reflect.Pointer && s.shapeOf(s.elem(field)).node != nil
+		field := sc.types.typeAt(f.typeAt)
+		return field.kind == reflect.Pointer && sc.shapeOf(sc.types.elem(field)).node != nil
 	})
 
 	roles := map[string]role{}
 	for i, f := range t.fields {
-		field := s.typeAt(f.typeAt)
+		field := sc.types.typeAt(f.typeAt)
 		number, list := isNumber(field), field.kind == reflect.Slice || field.kind == reflect.Array
 		bookkeeping := number && library.LevelName.MatchString(f.name) || library.GeneratorName.MatchString(f.name)
 		scratch := library.ScratchName.MatchString(f.name) && (list || strings.Contains(f.name, "Level"))
 
 		switch {
-		case s.isTagged(t, i), (inSkipList || holdsTree) && bookkeeping:
+		case sc.types.isTagged(t, i), (inSkipList || holdsTree) && bookkeeping:
 			roles[f.name] = layoutRole
-		case s.isTower(f.name, field):
+		case sc.isTower(f.name, field):
 			roles[f.name] = towerRole
-		case inSkipList && scratch && s.leadsToTower(field, 2):
+		case inSkipList && scratch && sc.leadsToTower(field, 2):
 			roles[f.name] = layoutRole
 		case number && library.IndexName.MatchString(f.name):
 			roles[f.name] = indexRole
-		case number && library.HashName.MatchString(f.name), list && s.mayBeBuckets(field):
+		case number && library.HashName.MatchString(f.name), list && sc.mayBeBuckets(field):
 			roles[f.name] = bucketRole
 		}
 	}
 	return roles
 }
 
-// isTagged reports whether the i-th field has the tag lockstep:"-", which says that the program can do without its
-// contents.
-func (s *State) isTagged(t *goType, i int) bool {
-	if t.at == 0 {
-		return false
-	}
-	tag, _ := s.fieldDetails(t, i)
-	return reflect.StructTag(tag).Get("lockstep") == "-"
-}
-
 // mayBeBuckets reports whether a list may be the buckets of a hash table, whose order follows the seed. Any list of
 // other elements than numbers and strings may. If the seeds differ, all of it is layout, which errs towards a warning.
-func (s *State) mayBeBuckets(list *goType) bool {
-	elem := s.elem(list)
+func (sc *shapeClassifier) mayBeBuckets(list *goType) bool {
+	elem := sc.types.elem(list)
 	return !isNumber(elem) && elem.kind != reflect.String
 }

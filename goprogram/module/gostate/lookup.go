@@ -25,11 +25,13 @@ func (s *State) LookupFrom(other *State, path string, o Options) (found *Summary
 	}
 
 	s.begin(o)
-	s.setPeer(other)
+	if other != nil {
+		s.renames.setPeer(other.program)
+	}
 	failed := catchFailure(func() {
 		var w view
-		if w, _, err = s.find(parsed.labels); err == nil {
-			found = &Summary{Text: s.inlineView(w, changeLimits), IsZero: s.isZeroView(w)}
+		if w, _, err = s.finder.find(s.root, parsed.labels); err == nil {
+			found = &Summary{Text: s.format.inlineView(w, changeLimits), IsZero: s.views.isZeroView(w)}
 		}
 	})
 	if errors.As(err, new(*PathError)) {
@@ -40,7 +42,7 @@ func (s *State) LookupFrom(other *State, path string, o Options) (found *Summary
 
 var zeroTexts = []string{"nil", "0", "false", "0s", "time.Time{}", "(0+0i)"}
 
-func (s *State) isZeroView(w view) bool {
+func (vw *viewer) isZeroView(w view) bool {
 	if w.boxed || w.pointee != (extent{}) || w.storage != (extent{}) {
 		return false
 	}
@@ -50,13 +52,13 @@ func (s *State) isZeroView(w view) bool {
 		return slices.Contains(zeroTexts, w.text)
 	case stringForm:
 		isZero := true
-		s.chunks(w.data, w.length, func(chunk []byte) { isZero = isZero && len(bytes.Trim(chunk, "\x00")) == 0 })
+		vw.mem.chunks(w.data, w.length, func(chunk []byte) { isZero = isZero && len(bytes.Trim(chunk, "\x00")) == 0 })
 		return isZero
 	case recordForm:
-		return !slices.ContainsFunc(w.fields, func(f namedValue) bool { return !s.isZeroView(s.view(f.value)) })
+		return !slices.ContainsFunc(w.fields, func(f namedValue) bool { return !vw.isZeroView(vw.view(f.value)) })
 	case listForm, tableForm:
 		for key, elem := range w.each {
-			if key.t != nil || !s.isZeroView(s.view(elem)) {
+			if key.t != nil || !vw.isZeroView(vw.view(elem)) {
 				return false
 			}
 		}

@@ -10,6 +10,13 @@ import (
 // This file decides which entries and elements of two states correspond. Pairs are always compared in full, so a poor
 // match can make a difference look larger, but never hides one.
 
+// matcher collects the items of one state's lists and tables, and hashes their texts, so that a comparison can pair
+// them with the other state's.
+type matcher struct {
+	mem    *reader
+	format *formatter
+}
+
 // collected has the items of a list or table, in 16 bytes each.
 type collected struct {
 	keyType, elemType *goType
@@ -39,11 +46,11 @@ var elementLimits = inlineLimits{values: 32, items: 4, bytes: 64}
 var tieLimits = inlineLimits{values: 4096, items: 4096, bytes: 64}
 
 // matchText returns a value as one line, without the fields that an upgrade may lose.
-func (s *State) matchText(v value, limits inlineLimits) string {
-	outer := s.matching
-	s.matching = true
-	defer func() { s.matching = outer }()
-	return s.inline(v, limits)
+func (fm *formatter) matchText(v value, limits inlineLimits) string {
+	outer := fm.views.matching
+	fm.views.matching = true
+	defer func() { fm.views.matching = outer }()
+	return fm.inline(v, limits)
 }
 
 func hashOf(text string) uint64 {
@@ -53,14 +60,14 @@ func hashOf(text string) uint64 {
 }
 
 // collect returns the items of w. They have no hashes yet.
-func (s *State) collect(w view) (c collected) {
+func (m *matcher) collect(w view) (c collected) {
 	for key, elem := range w.each {
 		// In a valid memory, each item has bytes of its own.
-		s.check(max(key.at, elem.at), 0, 0)
-		if uint64(len(c.items)) > s.size() {
+		m.mem.check(max(key.at, elem.at), 0, 0)
+		if uint64(len(c.items)) > m.mem.size() {
 			fail("it has more items than the memory has bytes")
 		}
-		s.spend(pageSteps)
+		m.mem.spend(pageSteps)
 
 		c.keyType, c.elemType = key.t, elem.t
 		c.items = append(c.items, collectedItem{key: uint32(key.at), elem: uint32(elem.at)})
@@ -69,27 +76,27 @@ func (s *State) collect(w view) (c collected) {
 }
 
 // sortByKeys sorts a table's entries by the hashes of their keys.
-func (s *State) sortByKeys(c collected) {
+func (m *matcher) sortByKeys(c collected) {
 	for i := range c.items {
-		c.items[i].hash = hashOf(s.matchText(c.key(i), keyLimits))
+		c.items[i].hash = hashOf(m.format.matchText(c.key(i), keyLimits))
 	}
 	slices.SortFunc(c.items, func(x, y collectedItem) int { return cmp.Compare(x.hash, y.hash) })
 }
 
 // elementHash returns the hash of a list's element, which it computes on first use.
-func (s *State) elementHash(c collected, i int) uint64 {
+func (m *matcher) elementHash(c collected, i int) uint64 {
 	if c.items[i].hash == 0 {
-		c.items[i].hash = hashOf(s.matchText(c.elem(i), elementLimits))
+		c.items[i].hash = hashOf(m.format.matchText(c.elem(i), elementLimits))
 	}
 	return c.items[i].hash
 }
 
 // compareTables joins two tables by their keys.
 func (c *comparison) compareTables(before, after view) {
-	a, b := c.a.collect(before), c.b.collect(after)
+	a, b := c.a.matcher.collect(before), c.b.matcher.collect(after)
 	c.dropIdentical(&a, &b)
-	c.a.sortByKeys(a)
-	c.b.sortByKeys(b)
+	c.a.matcher.sortByKeys(a)
+	c.b.matcher.sortByKeys(b)
 
 	// The changes come in the order of hashes, so the limit leaves an arbitrary but repeatable choice of them.
 	first := len(c.changes.List)
@@ -102,7 +109,7 @@ func (c *comparison) compareTables(before, after view) {
 		if j < len(b.items) {
 			hash = min(hash, b.items[j].hash)
 		}
-		left, right := c.a.takeEntries(&a, &i, hash), c.b.takeEntries(&b, &j, hash)
+		left, right := c.a.matcher.takeEntries(&a, &i, hash), c.b.matcher.takeEntries(&b, &j, hash)
 
 		for len(left) > 0 || len(right) > 0 {
 			start := len(c.changes.List)
@@ -139,10 +146,11 @@ type keyedEntry struct {
 
 // takeEntries returns the entries from *next on that have the given hash, and advances *next. There is more than one if
 // hashes collide, if the keys are long, or if they are pointers to equal values.
-func (s *State) takeEntries(c *collected, next *int, hash uint64) (entries []keyedEntry) {
+func (m *matcher) takeEntries(c *collected, next *int, hash uint64) (entries []keyedEntry) {
 	for ; *next < len(c.items) && c.items[*next].hash == hash; *next++ {
 		key := c.key(*next)
-		entries = append(entries, keyedEntry{entry: entry{s.matchText(key, keyLimits), c.elem(*next)}, keyValue: key})
+		text := m.format.matchText(key, keyLimits)
+		entries = append(entries, keyedEntry{entry: entry{text, c.elem(*next)}, keyValue: key})
 	}
 	if len(entries) < 2 {
 		return entries
@@ -150,7 +158,8 @@ func (s *State) takeEntries(c *collected, next *int, hash uint64) (entries []key
 
 	for i := range entries {
 		e := &entries[i]
-		e.keyHash, e.elemHash = hashOf(s.matchText(e.keyValue, tieLimits)), hashOf(s.matchText(e.elem, tieLimits))
+		e.keyHash = hashOf(m.format.matchText(e.keyValue, tieLimits))
+		e.elemHash = hashOf(m.format.matchText(e.elem, tieLimits))
 	}
 	order := func(x, y keyedEntry) int {
 		return cmp.Or(cmp.Compare(x.key, y.key), cmp.Compare(x.keyHash, y.keyHash), cmp.Compare(x.elemHash, y.elemHash))
@@ -180,10 +189,10 @@ func (c *comparison) compareFirstEntries(left, right []keyedEntry) (key string, 
 
 	switch {
 	case order < 0:
-		c.compareItems(pathStep{state: c.a, key: left[0].keyValue}, left[0].elem, value{})
+		c.compareItems(pathStep{format: &c.a.format, key: left[0].keyValue}, left[0].elem, value{})
 		return left[0].key, left[1:], right
 	case order > 0:
-		c.compareItems(pathStep{state: c.b, key: right[0].keyValue}, value{}, right[0].elem)
+		c.compareItems(pathStep{format: &c.b.format, key: right[0].keyValue}, value{}, right[0].elem)
 		return right[0].key, left, right[1:]
 	}
 	c.compareEntries(left[0], right[0])
@@ -199,7 +208,7 @@ func (c *comparison) compareEntries(before, after keyedEntry) {
 		c.scope.unpaired, c.scope.guessed = true, true
 	}
 
-	step := pathStep{state: c.b, key: after.keyValue}
+	step := pathStep{format: &c.b.format, key: after.keyValue}
 	c.compareItems(step, before.elem, after.elem)
 
 	// The text of a key may be cut short, and does not say what a pointer shares.
@@ -217,7 +226,7 @@ const lookahead = 256
 
 // compareLists goes through two lists in step. Where their elements differ, it skips to the nearest equal pair.
 func (c *comparison) compareLists(before, after view) {
-	a, b := c.a.collect(before), c.b.collect(after)
+	a, b := c.a.matcher.collect(before), c.b.matcher.collect(after)
 	compareElements := func(i, j int) {
 		step := pathStep{index: j}
 		if before.linked && after.linked {
@@ -273,7 +282,7 @@ func (c *comparison) compareLists(before, after view) {
 
 // beginAlike reports whether the first elements of two lists read alike.
 func (c *comparison) beginAlike(a, b collected) bool {
-	return c.isIdentical(a.elem(0), b.elem(0)) || c.a.elementHash(a, 0) == c.b.elementHash(b, 0)
+	return c.isIdentical(a.elem(0), b.elem(0)) || c.a.matcher.elementHash(a, 0) == c.b.matcher.elementHash(b, 0)
 }
 
 // nearestMatch returns the fewest elements to skip in a and b until they begin alike. If it finds no match, it skips as
@@ -290,9 +299,9 @@ func (c *comparison) nearestMatch(a, b collected) (n, m int) {
 
 	firstInA, firstInB := map[uint64]int{}, map[uint64]int{}
 	for k := range min(max(lenA, lenB), lookahead) {
-		c.a.spend(pageSteps)
+		c.a.mem.spend(pageSteps)
 		if k < lenA {
-			hash := c.a.elementHash(a, k)
+			hash := c.a.matcher.elementHash(a, k)
 			if _, seen := firstInA[hash]; !seen {
 				firstInA[hash] = k
 			}
@@ -301,7 +310,7 @@ func (c *comparison) nearestMatch(a, b collected) (n, m int) {
 			}
 		}
 		if k < lenB {
-			hash := c.b.elementHash(b, k)
+			hash := c.b.matcher.elementHash(b, k)
 			if _, seen := firstInB[hash]; !seen {
 				firstInB[hash] = k
 			}

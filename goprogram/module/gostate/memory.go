@@ -2,8 +2,11 @@ package gostate
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"math"
+	"reflect"
 )
 
 // PageSize is the unit in which a Memory is read.
@@ -90,6 +93,15 @@ type cachedPage struct {
 
 // pageSteps is the work of fetching a page, compared with reading a word from the cache.
 const pageSteps = 32
+
+// begin starts an operation that may take the given steps. keepPages is as in Options.
+func (r *reader) begin(steps int64, keepPages bool) {
+	r.steps = steps
+	r.kept, r.peerKept = nil, nil
+	if keepPages {
+		r.kept = make([][]byte, min(r.memory.Pages, maxPages))
+	}
+}
 
 func (r *reader) size() uint64 { return r.memory.Pages * PageSize }
 
@@ -199,3 +211,35 @@ func (r *reader) uint(at, size uint64) uint64 {
 func (r *reader) word(at uint64) uint64 { return r.uint(at, wordSize) }
 
 const wordSize = 8
+
+func (r *reader) float(at, size uint64) float64 {
+	if size == 4 {
+		return float64(math.Float32frombits(uint32(r.uint(at, 4))))
+	}
+	return math.Float64frombits(r.word(at))
+}
+
+// integer returns the value of a number or a bool. Any other bits of a float only make a formula fail.
+func (r *reader) integer(v value) int64 {
+	size := min(v.t.size, wordSize)
+	n := r.uint(v.at, size)
+	if reflect.Int <= v.t.kind && v.t.kind <= reflect.Int64 {
+		unused := 64 - 8*size
+		return int64(n<<unused) >> unused
+	}
+	return int64(n)
+}
+
+func (r *reader) isZero(v value) bool {
+	zero := true
+	r.chunks(v.at, v.t.size, func(chunk []byte) { zero = zero && len(bytes.TrimLeft(chunk, "\x00")) == 0 })
+	return zero
+}
+
+// digest returns the SHA-256 of n bytes.
+func (r *reader) digest(at, n uint64) (sum [sha256.Size]byte) {
+	h := sha256.New()
+	r.chunks(at, n, func(chunk []byte) { h.Write(chunk) })
+	h.Sum(sum[:0])
+	return sum
+}

@@ -14,7 +14,7 @@ func TestFetchesBeyondTheCache(t *testing.T) {
 		binary.LittleEndian.PutUint64(buf, page)
 		return nil
 	}}
-	s := &State{memory: memory, cache: map[uint64]*cachedPage{}}
+	s := newState(&Program{}, memory)
 
 	const reads = 10
 	for _, c := range []struct {
@@ -28,12 +28,12 @@ func TestFetchesBeyondTheCache(t *testing.T) {
 		s.begin(Options{KeepPages: c.keep})
 		for i := range uint64(reads) {
 			page := i % 2 * cachedPages
-			if got := s.word(page * PageSize); got != page {
+			if got := s.mem.word(page * PageSize); got != page {
 				t.Fatalf("KeepPages %v: page %d reads as page %d", c.keep, page, got)
 			}
 		}
 
-		steps, wantSteps := defaultSteps-s.steps, reads+c.fetches*pageSteps
+		steps, wantSteps := defaultSteps-s.mem.steps, reads+c.fetches*pageSteps
 		if fetches != c.fetches || steps != wantSteps {
 			t.Errorf("KeepPages %v: %d fetches and %d steps, want %d and %d", c.keep, fetches, steps, c.fetches,
 				wantSteps)

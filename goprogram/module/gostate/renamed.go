@@ -14,7 +14,7 @@ import (
 // manual, and shares no code with the upgrade.
 
 // formerNames returns the names that the tags of the struct t list, by field. t may be nil.
-func (s *State) formerNames(t *goType) map[string][]string {
+func (r *typeReader) formerNames(t *goType) map[string][]string {
 	if t == nil || t.at == 0 {
 		return nil
 	}
@@ -24,7 +24,7 @@ func (s *State) formerNames(t *goType) map[string][]string {
 
 	former := map[string][]string{}
 	for i, f := range t.fields {
-		tag, _ := s.fieldDetails(t, i)
+		tag, _ := r.fieldDetails(t, i)
 		if list := reflect.StructTag(tag).Get("lockstep"); strings.HasPrefix(list, "was=") {
 			former[f.name] = strings.Split(strings.NewReplacer("was=", "", " ", "").Replace(list), ",")
 		}
@@ -35,12 +35,12 @@ func (s *State) formerNames(t *goType) map[string][]string {
 
 // renamesFrom returns the names that the fields of the record w have in the record earlier, where a tag of w's says
 // that they differ.
-func (s *State) renamesFrom(earlier, w view) (earlierNames map[string]string) {
+func (r *typeReader) renamesFrom(earlier, w view) (earlierNames map[string]string) {
 	has := func(record view, name string) bool {
 		return slices.ContainsFunc(record.fields, func(f namedValue) bool { return f.name == name })
 	}
 
-	for name, former := range s.formerNames(w.plain) {
+	for name, former := range r.formerNames(w.plain) {
 		i := slices.IndexFunc(former, func(old string) bool { return has(earlier, old) })
 		if i < 0 || has(earlier, name) || has(w, former[i]) {
 			continue
@@ -56,25 +56,38 @@ func (s *State) renamesFrom(earlier, w view) (earlierNames map[string]string) {
 // renamedFields returns the names in after of the fields that have another one in before. Outside an upgrade, either
 // state may be the later one.
 func (c *comparison) renamedFields(before, after view) map[string]string {
-	if c.a.peer == nil || len(c.a.formerNames(before.plain))+len(c.b.formerNames(after.plain)) == 0 {
+	if c.a.renames.peer == nil {
+		return nil
+	}
+	if len(c.a.types.formerNames(before.plain))+len(c.b.types.formerNames(after.plain)) == 0 {
 		return nil
 	}
 
 	names := map[string]string{}
 	if !c.upgrade {
-		maps.Copy(names, c.a.renamesFrom(after, before))
+		maps.Copy(names, c.a.types.renamesFrom(after, before))
 	}
-	for name, inBefore := range c.b.renamesFrom(before, after) {
+	for name, inBefore := range c.b.types.renamesFrom(before, after) {
 		names[inBefore] = max(names[inBefore], name) // only a library's tags can claim one name twice
 	}
 	return names
 }
 
-// setPeer notes the version that s is compared with, if that is another one.
-func (s *State) setPeer(other *State) {
-	if other != nil && other.program.hash != s.program.hash {
-		s.peer = other.program
-		s.commonNames = commonNames(slices.Concat(s.program.renames, s.peer.renames))
+// renameTable relates the names of fields in a state's own version to their names in the version that it is compared
+// with.
+type renameTable struct {
+	program *Program
+	// peer is the version that the state is compared with, or nil if there is none or it is the same version.
+	peer *Program
+	// commonNames maps all names that a field has in the two versions to one of them. It is valid only with peer.
+	commonNames map[string]string
+}
+
+// setPeer notes the version that the state is compared with, if that is another version.
+func (rt *renameTable) setPeer(other *Program) {
+	if other.hash != rt.program.hash {
+		rt.peer = other
+		rt.commonNames = commonNames(slices.Concat(rt.program.renames, rt.peer.renames))
 	}
 }
 
@@ -96,36 +109,36 @@ func commonNames(renames []metadata.Rename) map[string]string {
 // struct's fields, nor on their renames.
 
 // matchLabel returns the name of a field in a text.
-func (s *State) matchLabel(name string) string {
-	if !s.matching || s.peer == nil {
+func (fm *formatter) matchLabel(name string) string {
+	if !fm.views.matching || fm.renames.peer == nil {
 		return name
 	}
-	return cmp.Or(s.commonNames[name], name)
+	return cmp.Or(fm.renames.commonNames[name], name)
 }
 
 // inMatchOrder returns the fields in their order in a text.
-func (s *State) inMatchOrder(fields []namedValue) []namedValue {
-	if !s.matching || s.peer == nil {
+func (fm *formatter) inMatchOrder(fields []namedValue) []namedValue {
+	if !fm.views.matching || fm.renames.peer == nil {
 		return fields
 	}
 	return slices.SortedFunc(slices.Values(fields), func(a, b namedValue) int {
-		return cmp.Or(cmp.Compare(s.matchLabel(a.name), s.matchLabel(b.name)), cmp.Compare(a.name, b.name))
+		return cmp.Or(cmp.Compare(fm.matchLabel(a.name), fm.matchLabel(b.name)), cmp.Compare(a.name, b.name))
 	})
 }
 
 // otherNames returns the names that a field in a path may have in s, if the path was written for its peer.
 //
 // The peer's types are not at hand, so a tag in any struct counts. A path that is found is shown with the real names.
-func (s *State) otherNames(name string) (names []string) {
-	if s.peer == nil {
+func (rt *renameTable) otherNames(name string) (names []string) {
+	if rt.peer == nil {
 		return nil
 	}
-	for _, r := range s.peer.renames {
+	for _, r := range rt.peer.renames {
 		if r.Current == name {
 			names = append(names, r.Former)
 		}
 	}
-	for _, r := range s.program.renames {
+	for _, r := range rt.program.renames {
 		if r.Former == name {
 			names = append(names, r.Current)
 		}

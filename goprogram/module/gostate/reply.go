@@ -39,40 +39,40 @@ func CompareReplies(a, b *State, t TwinOptions, o Options) (TwinChanges, error) 
 // readReply returns a struct with the kept results as its field reply. It adds their errors and the state to replaced.
 func (s *State) readReply(replaced map[reference]view) value {
 	s.begin(Options{})
-	kept := s.pointee(s.dynamic(value{anyType, s.replyAt}))
+	kept := s.types.pointee(s.types.dynamic(value{anyType, s.replyAt}))
 
-	replaced[s.referenceOf(s.root)] = leaf("<the state>")
-	for _, e := range s.linksOf(s.mustField(kept, "errors", reflect.Slice)) {
-		text := s.errorView(s.mustField(e, "text", reflect.String))
-		replaced[s.referenceOf(s.mustField(e, "err", reflect.Interface))] = text
+	replaced[s.twinViews.referenceOf(s.root)] = leaf("<the state>")
+	for _, e := range s.twinViews.linksOf(s.types.mustField(kept, "errors", reflect.Slice)) {
+		text := s.views.errorView(s.types.mustField(e, "text", reflect.String))
+		replaced[s.twinViews.referenceOf(s.types.mustField(e, "err", reflect.Interface))] = text
 	}
 
-	results := s.mustField(kept, "results", reflect.Interface)
+	results := s.types.mustField(kept, "results", reflect.Interface)
 	fields := []structField{{name: "reply", typeAt: results.t.at}}
 	return value{&goType{kind: reflect.Struct, size: results.t.size, pointers: true, fields: fields}, results.at}
 }
 
 // reference is the two words of an interface. A pointer has those of an interface that holds it.
 type reference struct {
-	state        *State
+	mem          *reader
 	typeAt, data uint64
 }
 
 // referenceOf returns the reference of an interface or a pointer. For any other value it returns the zero reference.
-func (s *State) referenceOf(v value) reference {
+func (tv *twinViewer) referenceOf(v value) reference {
 	switch {
 	case v.t.kind == reflect.Pointer:
-		return reference{state: s, typeAt: v.t.at, data: s.word(v.at)}
-	case v.t.kind == reflect.Interface && s.word(v.at) != 0:
-		return reference{state: s, typeAt: s.dynamic(v).t.at, data: s.word(v.at + wordSize)}
+		return reference{mem: tv.mem, typeAt: v.t.at, data: tv.mem.word(v.at)}
+	case v.t.kind == reflect.Interface && tv.mem.word(v.at) != 0:
+		return reference{mem: tv.mem, typeAt: tv.types.dynamic(v).t.at, data: tv.mem.word(v.at + wordSize)}
 	}
 	return reference{}
 }
 
 // replacedView returns the view that readReply has given to v.
-func (s *State) replacedView(v value) (w view, ok bool) {
-	if s.comparesReplies() {
-		w, ok = s.twins.replaced[s.referenceOf(v)]
+func (tv *twinViewer) replacedView(v value) (w view, ok bool) {
+	if tv.rules.comparesReplies() {
+		w, ok = tv.rules.replaced[tv.referenceOf(v)]
 	}
 	return w, ok
 }
@@ -87,14 +87,15 @@ type Member struct {
 //
 // The server's encoder is not known, so this assumes the rules of encoding/json. It errs towards a warning if the
 // server sends the field in another way.
-func (s *State) isPrivate(t *goType, field string) bool {
-	if t == nil || t.at == 0 || !s.shapeOf(t).own {
+func (sc *shapeClassifier) isPrivate(t *goType, field string) bool {
+	if t == nil || t.at == 0 || !sc.shapeOf(t).own {
 		return false
 	}
 
 	var sent []string
 	for i, f := range t.fields {
-		if tag, _ := s.fieldDetails(t, i); token.IsExported(f.name) && reflect.StructTag(tag).Get("json") != "-" {
+		tag, _ := sc.types.fieldDetails(t, i)
+		if token.IsExported(f.name) && reflect.StructTag(tag).Get("json") != "-" {
 			sent = append(sent, f.name)
 		}
 	}
@@ -105,7 +106,7 @@ func (s *State) isPrivate(t *goType, field string) bool {
 func (c *comparison) notePrivate() {
 	found := &c.twins.found
 	for _, step := range c.path[max(0, len(c.path)-shownSteps):] {
-		if !c.a.isPrivate(step.in, step.name) {
+		if !c.a.shapes.isPrivate(step.in, step.name) {
 			continue
 		}
 		if m := (Member{step.in.at, step.name}); !slices.Contains(found.Private, m) {

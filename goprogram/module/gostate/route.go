@@ -25,7 +25,7 @@ func (c *comparison) compareRoutes(before, after *view) bool {
 	var old, now view
 	switch {
 	case before.route.pointers != after.route.pointers && c.readAlike(before, after):
-		old, now = c.a.withPointers(*before), c.b.withPointers(*after)
+		old, now = c.a.format.withPointers(*before), c.b.format.withPointers(*after)
 	case c.haveOtherTypes(before.route, after.route) && c.readAlike(before, after):
 		old, now = *before, *after
 		now.state = "another type"
@@ -37,17 +37,17 @@ func (c *comparison) compareRoutes(before, after *view) bool {
 }
 
 func (c *comparison) readAlike(before, after *view) bool {
-	return c.a.inlineView(*before, changeLimits) == c.b.inlineView(*after, changeLimits)
+	return c.a.format.inlineView(*before, changeLimits) == c.b.format.inlineView(*after, changeLimits)
 }
 
 // haveOtherTypes reports whether two interfaces are known to hold different types. An address identifies a type only
 // within one module, and only if package reflect has not made it.
 func (c *comparison) haveOtherTypes(before, after route) bool {
-	areStatic := c.a.isStatic(uint64(before.dynamicType)) && c.b.isStatic(uint64(after.dynamicType))
+	areStatic := c.a.sections.isStatic(uint64(before.dynamicType)) && c.b.sections.isStatic(uint64(after.dynamicType))
 	return c.a.program.hash == c.b.program.hash && areStatic && before.dynamicType != after.dynamicType
 }
 
 // withPointers returns a value as a leaf, after an & for each pointer that leads to it.
-func (s *State) withPointers(w view) view {
-	return leaf(strings.Repeat("&", int(w.route.pointers)) + s.inlineView(w, changeLimits))
+func (fm *formatter) withPointers(w view) view {
+	return leaf(strings.Repeat("&", int(w.route.pointers)) + fm.inlineView(w, changeLimits))
 }

@@ -33,7 +33,9 @@ const (
 
 // sampler is a running Rows.
 type sampler struct {
-	*State
+	mem   *reader
+	views *viewer
+
 	limit   int
 	pending []sampledItem
 	entered map[identity]bool
@@ -70,7 +72,7 @@ func (p samplePlace) field() string { return p.owner + "." + p.name }
 // Unlike other results, the sample depends on the order of maps.
 func (s *State) Rows(limit int) ([]Row, error) {
 	s.begin(Options{Steps: sampleSteps, Familiar: true})
-	p := &sampler{State: s, limit: limit, pending: []sampledItem{{elem: s.root, index: -1}},
+	p := &sampler{mem: &s.mem, views: &s.views, limit: limit, pending: []sampledItem{{elem: s.root, index: -1}},
 		entered: map[identity]bool{}, queued: map[string]int{}, kept: map[string]int{}, values: map[string][]string{}}
 
 	var ranked []rankedRow
@@ -122,7 +124,7 @@ func (p *sampler) readRow(item sampledItem) (_ rankedRow, isKept bool) {
 
 // read adds the scalars of v to the current row, and queues the items of its containers.
 func (p *sampler) read(v value, at samplePlace) {
-	w := p.view(v)
+	w := p.views.view(v)
 	if w.familiar != "" && w.form != leafForm {
 		p.add(at, Scalar{Type: w.typeName, Text: w.familiar, IsString: true})
 	}
@@ -134,7 +136,7 @@ func (p *sampler) read(v value, at samplePlace) {
 		}
 	case stringForm:
 		if w.length <= scalarBytes {
-			p.add(at, Scalar{Type: w.typeName, Text: string(p.bytes(w.data, w.length)), IsString: true})
+			p.add(at, Scalar{Type: w.typeName, Text: string(p.mem.bytes(w.data, w.length)), IsString: true})
 		}
 	case recordForm:
 		if w.familiar == "" && at.depth < rowDepth {

@@ -118,7 +118,7 @@ func (c *comparison) hooksMaySplit(p, q pairing) bool {
 	if p.hook == 0 || q.hook == 0 {
 		return false
 	}
-	return p.hook == q.hook || !c.a.isOwn(c.a.typeAt(uint64(p.typeAt)))
+	return p.hook == q.hook || !c.a.declared.isOwn(c.a.types.typeAt(uint64(p.typeAt)))
 }
 
 // place is a path, with and without its keys and indices.

@@ -40,20 +40,6 @@ const (
 	shownDepth                  = 16
 )
 
-// begin starts an operation.
-func (s *State) begin(o Options) {
-	o.Values = cmp.Or(o.Values, defaultValues)
-	s.options = o
-	s.upgradeTo, s.twins, s.matching = nil, nil, false
-	s.peer = nil
-	s.steps = cmp.Or(o.Steps, defaultSteps)
-
-	s.kept, s.peerKept = nil, nil
-	if o.KeepPages {
-		s.kept = make([][]byte, min(s.memory.Pages, maxPages))
-	}
-}
-
 // Node is a value of a state, with as much of its contents as the limits allow.
 type Node struct {
 	Path string `json:"path"`
@@ -87,8 +73,8 @@ func (s *State) Show(path string, o Options) (root *Node, err error) {
 	s.begin(o)
 	failed := catchFailure(func() {
 		root = &Node{from: parsed.from}
-		if root.view, root.Path, err = s.find(parsed.labels); err == nil {
-			s.expandAll(root)
+		if root.view, root.Path, err = s.finder.find(s.root, parsed.labels); err == nil {
+			s.format.expandAll(root, s.options.Values)
 		}
 	})
 	if err = cmp.Or(failed, err); err != nil {
@@ -99,8 +85,8 @@ func (s *State) Show(path string, o Options) (root *Node, err error) {
 
 // expandAll goes breadth first. A large first field then cannot use up the limit before the others appear, and a shared
 // object is shown at its shortest path.
-func (s *State) expandAll(root *Node) {
-	left := s.options.Values
+func (fm *formatter) expandAll(root *Node, limit int) {
+	left := limit
 	shownAt := map[identity]string{}
 
 	for queue := []*Node{root}; len(queue) > 0; queue = queue[1:] {
@@ -112,15 +98,15 @@ func (s *State) expandAll(root *Node) {
 		path, isShown := shownAt[w.identity]
 		switch {
 		case w.familiar != "" && n.from == 0:
-			n.Kind, n.Value = "value", s.inlineView(w, changeLimits)
+			n.Kind, n.Value = "value", fm.inlineView(w, changeLimits)
 		case w.form == stringForm:
-			s.expandString(n, w)
+			fm.expandString(n, w)
 		case n.Kind == "value":
-			n.Value = s.inlineView(w, changeLimits)
+			n.Value = fm.inlineView(w, changeLimits)
 		case isShown:
 			n.SameAs = &path
 		default:
-			s.expandChildren(n, w, left)
+			fm.expandChildren(n, w, left)
 			if w.identity != (identity{}) && len(n.Children) > 0 {
 				shownAt[w.identity] = n.Path
 			}
@@ -133,12 +119,12 @@ func (s *State) expandAll(root *Node) {
 var kindNames = map[form]string{leafForm: "value", stringForm: "value", hiddenForm: "value", recordForm: "struct",
 	listForm: "list", tableForm: "map"}
 
-func (s *State) expandString(n *Node, w view) {
+func (fm *formatter) expandString(n *Node, w view) {
 	limit := uint64(shownInnerBytes)
 	if n.depth == 0 {
 		limit = shownBytes
 	}
-	text, shown := s.stringText(w, uint64(n.from), limit)
+	text, shown := fm.scalars.stringText(w, uint64(n.from), limit)
 	n.Value = withType(w, text)
 
 	if next := uint64(n.from) + shown; next < w.length {
@@ -147,7 +133,7 @@ func (s *State) expandString(n *Node, w view) {
 }
 
 // expandChildren gives n at most left children.
-func (s *State) expandChildren(n *Node, w view, left int) {
+func (fm *formatter) expandChildren(n *Node, w view, left int) {
 	limit := shownInnerItems
 	switch {
 	case n.depth >= shownDepth:
@@ -160,7 +146,7 @@ func (s *State) expandChildren(n *Node, w view, left int) {
 		limit = shownItems
 	}
 
-	items, total, reason := s.items(w, n.from, min(limit, left))
+	items, total, reason := fm.items(w, n.from, min(limit, left))
 	if reason != "" {
 		n.Kind, n.Value, n.view.form = "value", unreadableLeaf(reason).text, leafForm
 		return

@@ -8,31 +8,31 @@ import (
 )
 
 // slogValue returns the view of a slog.Value. The type in its field any says what its field num means.
-func (s *State) slogValue(v value) view {
-	num, boxed := s.mustField(v, "num", reflect.Uint64), s.mustField(v, "any", reflect.Interface)
-	n := s.word(num.at)
+func (lv *libraryViewer) slogValue(v value) view {
+	num, boxed := lv.types.mustField(v, "num", reflect.Uint64), lv.types.mustField(v, "any", reflect.Interface)
+	n := lv.mem.word(num.at)
 
-	tag, tagName := s.dynamic(boxed), ""
-	if tag.t != nil && s.packageOf(tag.t) == "log/slog" {
+	tag, tagName := lv.types.dynamic(boxed), ""
+	if tag.t != nil && lv.types.packageOf(tag.t) == "log/slog" {
 		tagName = tag.t.name
 	}
 
 	switch tagName {
 	case "slog.Kind":
-		return s.slogScalar(slog.Kind(s.word(tag.at)), num)
+		return lv.scalars.slogScalar(slog.Kind(lv.mem.word(tag.at)), num)
 	case "slog.stringptr":
-		return s.stringView(s.word(tag.at), n)
+		return lv.containers.stringView(lv.mem.word(tag.at), n)
 	case "slog.groupptr":
-		w := s.elements(s.elem(tag.t), s.word(tag.at), n)
+		w := lv.containers.elements(lv.types.elem(tag.t), lv.mem.word(tag.at), n)
 		w.identity = identity{uint32(v.at), uint32(v.t.at)}
 		return w
 	case "slog.timeLocation":
-		location := s.pointee(tag)
+		location := lv.types.pointee(tag)
 		if location.at == 0 {
 			return leaf("time.Time{}")
 		}
 		w := leaf(time.Unix(0, int64(n)).UTC().Format(time.RFC3339Nano))
-		w.detail, w.zone = s.readLocation(location)
+		w.detail, w.zone = lv.readLocation(location)
 		return w
 	}
 
@@ -42,14 +42,14 @@ func (s *State) slogValue(v value) view {
 	return view{form: recordForm, fields: []namedValue{{"any", boxed}}}
 }
 
-func (s *State) slogScalar(kind slog.Kind, num value) (w view) {
-	switch n := s.word(num.at); kind {
+func (sf *scalarFormatter) slogScalar(kind slog.Kind, num value) (w view) {
+	switch n := sf.mem.word(num.at); kind {
 	case slog.KindBool:
 		w = leaf(strconv.FormatBool(n != 0))
 	case slog.KindDuration:
 		w = leaf(time.Duration(n).String())
 	case slog.KindFloat64:
-		w = leaf(strconv.FormatFloat(s.float(num.at, wordSize), 'g', -1, 64))
+		w = leaf(strconv.FormatFloat(sf.mem.float(num.at, wordSize), 'g', -1, 64))
 	case slog.KindInt64:
 		w = leaf(strconv.FormatInt(int64(n), 10))
 	default:

@@ -10,8 +10,8 @@ import (
 
 // telemetryOf returns the path of the library whose insides the struct t is, or "". Such a struct differs between
 // correct replicas. That of an unknown library is compared, which errs towards a violation.
-func (s *State) telemetryOf(t *goType) string {
-	l := library.Of(importPath(s.packageOf(t)))
+func (r *typeReader) telemetryOf(t *goType) string {
+	l := library.Of(importPath(r.packageOf(t)))
 	if _, name, _ := strings.Cut(t.name, "."); l.IsLocal(name) {
 		return l.Path
 	}
@@ -20,35 +20,35 @@ func (s *State) telemetryOf(t *goType) string {
 
 // skipsTelemetry reports whether a comparison of twins leaves out the values of t, and notes their library.
 // That errs towards equality if the program keeps data there, as in a counter that it reads back.
-func (s *State) skipsTelemetry(t *goType) bool {
+func (tv *twinViewer) skipsTelemetry(t *goType) bool {
 	var library string
 	switch {
-	case s.twins == nil:
-	case s.twins.NoSignals && (t.name == "sync.WaitGroup" || t.name == "sync.Once"):
+	case tv.rules == nil:
+	case tv.rules.NoSignals && (t.name == "sync.WaitGroup" || t.name == "sync.Once"):
 		library = t.name
 	case t.kind == reflect.Struct:
-		library = s.shapeOf(t).telemetry
-	case t.kind == reflect.Chan && s.twins.NoSignals:
+		library = tv.shapes.shapeOf(t).telemetry
+	case t.kind == reflect.Chan && tv.rules.NoSignals:
 		library = "channels"
 	}
-	if library != "" && !slices.Contains(s.twins.found.Telemetry, library) {
-		s.twins.found.Telemetry = append(s.twins.found.Telemetry, library)
+	if library != "" && !slices.Contains(tv.rules.found.Telemetry, library) {
+		tv.rules.found.Telemetry = append(tv.rules.found.Telemetry, library)
 	}
 	return library != ""
 }
 
 // isMetric reports whether a value is a struct of a library for metrics.
-func (s *State) isMetric(w *view) bool {
+func (r *declarationReader) isMetric(w *view) bool {
 	if w.plain == nil || w.plain.kind != reflect.Struct || w.plain.at == 0 {
 		return false
 	}
 	isMetric := false
-	_ = catchUnreadable(func() { isMetric = s.declarationsOf(w.plain).metric }) // compareHooked reports a failure
+	_ = catchUnreadable(func() { isMetric = r.declarationsOf(w.plain).metric }) // compareHooked reports a failure
 	return isMetric
 }
 
-func (s *State) isMetricType(t *goType) bool {
-	return library.MetricsLibraryOf(importPath(s.packageOf(t))) != "" && s.telemetryOf(t) != ""
+func (r *typeReader) isMetricType(t *goType) bool {
+	return library.MetricsLibraryOf(importPath(r.packageOf(t))) != "" && r.telemetryOf(t) != ""
 }
 
 // compareMetrics compares two metrics across an upgrade, which may have started them again. Their fields mean

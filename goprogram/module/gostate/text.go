@@ -2,50 +2,20 @@ package gostate
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
-	"strconv"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 )
 
-// stringText formats at most limit bytes of a string, from the byte at from on. shown is their number.
-func (s *State) stringText(w view, from, limit uint64) (text string, shown uint64) {
-	from = min(from, w.length)
-	b := s.bytes(w.data+from, min(w.length-from, limit))
+// formatter turns views into text: one line (this file), labelled items in order (items.go), or the nodes of Show.
+type formatter struct {
+	mem      *reader
+	declared *declarationReader
+	renames  *renameTable
+	views    *viewer
+	scalars  *scalarFormatter
 
-	// A cut within a character would show bytes that look invalid.
-	whole := b
-	if isCut := uint64(len(b)) < w.length-from; isCut {
-		for i := 1; i < utf8.UTFMax && len(whole) > 1 && !utf8.Valid(whole); i++ {
-			whole = whole[:len(whole)-1]
-		}
-	}
-	if utf8.Valid(whole) {
-		b = whole
-	}
-
-	isControl := func(r rune) bool { return !unicode.IsPrint(r) && !unicode.IsSpace(r) }
-	if w.isBytes && (!utf8.Valid(b) || strings.ContainsFunc(string(b), isControl)) {
-		return "0x" + hex.EncodeToString(b), uint64(len(b))
-	}
-	return strconv.Quote(string(b)), uint64(len(b))
-}
-
-// digest returns the SHA-256 of n bytes.
-func (s *State) digest(at, n uint64) (sum [sha256.Size]byte) {
-	h := sha256.New()
-	s.chunks(at, n, func(chunk []byte) { h.Write(chunk) })
-	h.Sum(sum[:0])
-	return sum
-}
-
-// summary describes bytes that are too many to show, so that different ones read differently.
-func (s *State) summary(at, n uint64) string {
-	sum := s.digest(at, n)
-	return fmt.Sprintf("%d bytes, hash %x", n, sum[:8])
+	// inlining is the number of calls of inlineView that are in progress.
+	inlining int
 }
 
 // impliedTypes are the types that a literal in an interface has without saying so.
@@ -76,24 +46,26 @@ var (
 
 // inliner writes a value on one line. What exceeds its limits reads as "…".
 type inliner struct {
-	*State
+	format *formatter
 	limits inlineLimits
 	out    strings.Builder
 	open   []identity // the objects that are being written
 }
 
 // inline returns v as one line.
-func (s *State) inline(v value, limits inlineLimits) string { return s.inlineView(s.view(v), limits) }
+func (fm *formatter) inline(v value, limits inlineLimits) string {
+	return fm.inlineView(fm.views.view(v), limits)
+}
 
-func (s *State) inlineView(w view, limits inlineLimits) string {
+func (fm *formatter) inlineView(w view, limits inlineLimits) string {
 	// A key can lead to its own map, whose keys would be written in turn.
-	if s.inlining >= maxInlining {
+	if fm.inlining >= maxInlining {
 		return "…"
 	}
-	s.inlining++
-	defer func() { s.inlining-- }()
+	fm.inlining++
+	defer func() { fm.inlining-- }()
 
-	in := inliner{State: s, limits: limits}
+	in := inliner{format: fm, limits: limits}
 	in.write(w)
 	return in.out.String()
 }
@@ -123,12 +95,12 @@ func (in *inliner) writeValue(w view) {
 		in.out.WriteString(withType(w, w.text))
 		return
 	case stringForm:
-		text, shown := in.stringText(w, in.limits.from, in.limits.bytes)
+		text, shown := in.format.scalars.stringText(w, in.limits.from, in.limits.bytes)
 		if in.limits.from > 0 {
 			text = "…" + text
 		}
 		if in.limits.from+shown < w.length {
-			text += "… (" + in.summary(w.data, w.length) + ")"
+			text += "… (" + in.format.scalars.summary(w.data, w.length) + ")"
 		}
 		in.out.WriteString(withType(w, text))
 		return
@@ -147,7 +119,7 @@ func (in *inliner) writeValue(w view) {
 	if w.form == recordForm {
 		limit = len(w.fields)
 	}
-	items, total, reason := in.items(w, 0, max(min(limit, in.limits.values), 0))
+	items, total, reason := in.format.items(w, 0, max(min(limit, in.limits.values), 0))
 	if reason != "" {
 		in.write(unreadableLeaf(reason))
 		return

@@ -1,7 +1,6 @@
 package gostate
 
 import (
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -148,7 +147,7 @@ func (c *comparison) noteTwinChange(before, after *view) {
 	found.Public = found.Public || c.scope.exposure != withheld || isError(before) || isError(after)
 
 	name := c.fieldText()
-	isElement := func(p pathStep) bool { return p.name == "" && p.state == nil }
+	isElement := func(p pathStep) bool { return p.name == "" && p.format == nil }
 	replaced := before != nil && after != nil && slices.ContainsFunc(c.path[1:], isElement)
 	if i := slices.IndexFunc(found.Fields, func(f ChangedField) bool { return f.Name == name }); i >= 0 {
 		found.Fields[i].Replaced = found.Fields[i].Replaced || replaced
@@ -199,82 +198,7 @@ func (r *twinRules) sameValue(a, b *view) bool {
 }
 
 // ignoresLayout reports whether this is the second pass of CompareTwins.
-func (s *State) ignoresLayout() bool { return s.twins != nil && s.twins.elementsOnly }
-
-// twinView returns the view of a value that is neither well known, nor a pointer or an interface.
-func (s *State) twinView(v value) view {
-	if w, ok := s.containerView(v); ok {
-		return w
-	}
-
-	w := s.plainView(v)
-	w.plain = v.t
-	if w.form != recordForm {
-		return w
-	}
-	if h := s.shapeOf(v.t).heapField; h != nil {
-		s.exposeHeap(w.fields, h)
-	}
-	w.fields = slices.DeleteFunc(w.fields, func(f namedValue) bool {
-		return !s.twins.WithLocal && s.isLocal(v.t, f.name) || isBookkeeping(v.t, f.name) ||
-			slices.Contains(s.twins.Ignored, Member{v.t.at, f.name})
-	})
-	if s.twins.elementsOnly {
-		s.removeLayout(v, &w)
-	}
-	return w
-}
-
-// isBookkeeping reports whether a library changes a field of t when a value is only copied or encoded.
-// Generated messages lie in any package, so their cache is known only by its name. That errs towards equality.
-func isBookkeeping(t *goType, field string) bool {
-	return strings.HasSuffix(field, "X_sizecache") || // gogo/protobuf, and golang/protobuf before 1.4
-		t.pkg == "github.com/tidwall/btree" && (field == "isoid" || field == "cow")
-}
-
-// isLocal reports whether a //lockstep:local excuses a field of t.
-func (s *State) isLocal(t *goType, field string) bool {
-	return t.at != 0 && slices.ContainsFunc(s.twins.Local, func(l metadata.Field) bool {
-		return l.Name == field && s.isStructOf(t, l)
-	})
-}
-
-// isStructOf reports whether t is the struct that declares f.
-func (s *State) isStructOf(t *goType, f metadata.Field) bool {
-	if !slices.EqualFunc(t.fields, f.Struct, func(field structField, name string) bool { return field.name == name }) {
-		return false
-	}
-
-	// A struct without a name has a package only through its unexported fields.
-	if strings.HasPrefix(t.name, "struct {") {
-		return f.Type == "" && (t.pkg == "" || importPath(t.pkg) == f.Package)
-	}
-	name, _, _ := strings.Cut(t.name, "[")
-	_, name, _ = strings.Cut(name, ".")
-	return (name == f.Type || name == f.SameAs) && importPath(s.packageOf(t)) == f.Package
-}
-
-// Reopen is like Open for the memory of another instance of the same module. It saves the search for the state, which
-// takes much longer than a comparison of small states.
-func (s *State) Reopen(m Memory) (*State, error) {
-	if s.rootAt == 0 {
-		return s.program.Open(m)
-	}
-
-	// The types that package reflect makes lie in the heap, at addresses that depend on the instance.
-	maps.DeleteFunc(s.types, func(at uint64, _ *goType) bool { return at >= s.staticEnd })
-	other := &State{memory: m, cache: map[uint64]*cachedPage{}, release: s.release,
-		typesBase: s.typesBase, types: map[uint64]*goType{}, staticTypes: s.types, program: s.program, module: s.module,
-		readOnly: s.readOnly, staticEnd: s.staticEnd, functions: s.functions,
-		rootAt: s.rootAt, variablesAt: s.variablesAt, replyAt: s.replyAt}
-	other.begin(Options{})
-	err := catchFailure(func() {
-		if other.root = other.dynamic(value{anyType, s.rootAt}); other.root.t == nil {
-			fail("the program has no state yet")
-		}
-	})
-	return other, err
-}
+func (r *twinRules) ignoresLayout() bool { return r != nil && r.elementsOnly }
 
 // variablesType is the type of the value by which a module for twins shows its package variables.
 const variablesType = "*[]state.Variable"
@@ -317,13 +241,13 @@ func (s *State) variables() (list []namedValue) {
 		return nil
 	}
 	s.begin(Options{})
-	for _, v := range emptyIfNil(s.view(value{anyType, s.variablesAt}), view{form: listForm}).each {
-		if s.isSet(v, "Ignored") || s.isSet(v, "Library") {
+	for _, v := range emptyIfNil(s.views.view(value{anyType, s.variablesAt}), view{form: listForm}).each {
+		if s.types.isSet(v, "Ignored") || s.types.isSet(v, "Library") {
 			continue
 		}
-		name := s.mustField(v, "Name", reflect.String)
-		list = append(list, namedValue{printable(string(s.bytes(s.word(name.at), s.word(name.at+wordSize)))),
-			s.dynamic(s.mustField(v, "Pointer", reflect.Interface))})
+		name := s.types.mustField(v, "Name", reflect.String)
+		text := printable(string(s.mem.bytes(s.mem.word(name.at), s.mem.word(name.at+wordSize))))
+		list = append(list, namedValue{text, s.types.dynamic(s.types.mustField(v, "Pointer", reflect.Interface))})
 	}
 	return list
 }
@@ -341,11 +265,11 @@ func (s *State) FindVariables() (found bool, err error) {
 
 // findInterface returns the address of the package variable that is an interface with a value of the named type, or 0.
 func (s *State) findInterface(typeName string) (found uint64) {
-	typesEnd := s.word(s.module + s.release.TypesEnd*wordSize)
-	for at := s.word(s.module + moduleVariables*wordSize); at < s.staticEnd && found == 0; at += wordSize {
-		if t := s.word(at); t >= s.typesBase && t < typesEnd {
+	typesEnd := s.mem.word(s.sections.module + s.program.release.TypesEnd*wordSize)
+	for at := s.runtime.variablesStart(); at < s.sections.staticEnd && found == 0; at += wordSize {
+		if t := s.mem.word(at); t >= s.sections.typesBase && t < typesEnd {
 			_ = catchUnreadable(func() {
-				if s.typeAt(t).name == typeName {
+				if s.types.typeAt(t).name == typeName {
 					found = at
 				}
 			})

@@ -6,6 +6,20 @@ import (
 	"strings"
 )
 
+// typeReader decodes Go's type descriptors, and uses them to step from a value to its fields and to the values that it
+// points to.
+type typeReader struct {
+	mem      *reader
+	sections *sections
+	// mapWords is the number of words that the descriptor of a map has after its abi.Type. It varies with Go's version.
+	mapWords uint64
+
+	// cache has the descriptors that were read, by address.
+	cache map[uint64]*goType
+	// staticCache, unless it is nil, replaces cache for the descriptors outside the heap. Reopened states share it.
+	staticCache map[uint64]*goType
+}
+
 // goType is a type descriptor, without the types that it refers to. Those are read when they are needed, so that a
 // recursive type takes no recursion.
 type goType struct {
@@ -67,23 +81,23 @@ var scalarSizes = map[reflect.Kind]uint64{
 var anyType = &goType{kind: reflect.Interface, size: 2 * wordSize, name: "any", pointers: true}
 
 // typeAt returns the descriptor at an address.
-func (s *State) typeAt(at uint64) *goType {
-	cache := s.types
-	if s.staticTypes != nil && at < s.staticEnd {
-		cache = s.staticTypes
+func (r *typeReader) typeAt(at uint64) *goType {
+	cache := r.cache
+	if r.staticCache != nil && at < r.sections.staticEnd {
+		cache = r.staticCache
 	}
 	if t := cache[at]; t != nil {
 		return t
 	}
 
-	s.spend(pageSteps) // each stays in the cache
-	flags, kind := s.uint(at+typeFlags, 1), s.uint(at+typeKind, 1)
+	r.mem.spend(pageSteps) // each stays in the cache
+	flags, kind := r.mem.uint(at+typeFlags, 1), r.mem.uint(at+typeKind, 1)
 	t := &goType{
 		at:       at,
 		kind:     reflect.Kind(kind & kindMask),
-		size:     s.word(at),
+		size:     r.mem.word(at),
 		direct:   (flags|kind)&flagDirect != 0,
-		pointers: s.word(at+typePointerBytes) != 0,
+		pointers: r.mem.word(at+typePointerBytes) != 0,
 	}
 	size, isScalar := scalarSizes[t.kind]
 	validKind := t.kind > reflect.Invalid && t.kind <= reflect.UnsafePointer
@@ -93,41 +107,42 @@ func (s *State) typeAt(at uint64) *goType {
 
 	// A type that package reflect has made at run time has a negative offset, which only the runtime can resolve.
 	t.name = t.kind.String()
-	if offset := int32(s.uint(at+typeName, 4)); offset >= 0 {
-		t.name = s.name(s.typesBase + uint64(offset))
+	if offset := int32(r.mem.uint(at+typeName, 4)); offset >= 0 {
+		t.name = r.name(r.sections.typesBase + uint64(offset))
 		if flags&flagExtraStar != 0 {
 			t.name = strings.Replace(t.name, "*", "", 1)
 		}
 	}
 
 	if t.kind == reflect.Struct {
-		s.readFields(t)
+		r.readFields(t)
 	}
 	cache[at] = t
 	return t
 }
 
 // part returns the i-th word of the part of a descriptor that depends on its kind.
-func (s *State) part(t *goType, i uint64) uint64 { return s.word(t.at + typeEnd + i*wordSize) }
+func (r *typeReader) part(t *goType, i uint64) uint64 { return r.mem.word(t.at + typeEnd + i*wordSize) }
 
 // elem returns the element type of a pointer, array, slice or channel.
-func (s *State) elem(t *goType) *goType { return s.typeAt(s.part(t, 0)) }
+func (r *typeReader) elem(t *goType) *goType { return r.typeAt(r.part(t, 0)) }
 
 // fieldBytes is the size of an abi.StructField: its name, type and offset.
 const fieldBytes = 3 * wordSize
 
-func (s *State) readFields(t *goType) {
-	if pkg := s.part(t, 0); pkg != 0 {
-		t.pkg = s.name(pkg)
+func (r *typeReader) readFields(t *goType) {
+	if pkg := r.part(t, 0); pkg != 0 {
+		t.pkg = r.name(pkg)
 	}
 
-	first, count := s.part(t, 1), s.part(t, 2)
+	first, count := r.part(t, 1), r.part(t, 2)
 	if count > maxFields {
 		fail("a struct has %d fields", count)
 	}
 	for i := range count {
 		at := first + i*fieldBytes
-		f := structField{name: s.name(s.word(at)), typeAt: s.word(at + wordSize), offset: s.word(at + 2*wordSize)}
+		f := structField{name: r.name(r.mem.word(at)), typeAt: r.mem.word(at + wordSize),
+			offset: r.mem.word(at + 2*wordSize)}
 		if f.offset > t.size {
 			fail("field %s is outside its struct", f.name)
 		}
@@ -136,39 +151,39 @@ func (s *State) readFields(t *goType) {
 }
 
 // name reads an abi.Name: a byte of flags, a length and the text.
-func (s *State) name(at uint64) string {
-	n, width := binary.Uvarint(s.bytes(at+1, 3))
+func (r *typeReader) name(at uint64) string {
+	n, width := binary.Uvarint(r.mem.bytes(at+1, 3))
 	if width <= 0 {
 		fail("no name at %#x", at)
 	}
-	s.spend(min(n, maxNameBytes))
-	return printable(string(s.bytes(at+1+uint64(width), min(n, maxNameBytes))))
+	r.mem.spend(min(n, maxNameBytes))
+	return printable(string(r.mem.bytes(at+1+uint64(width), min(n, maxNameBytes))))
 }
 
 // uncommon returns the address of a type's abi.UncommonType, or 0 if it has neither a name nor methods.
-func (s *State) uncommon(t *goType) uint64 {
+func (r *typeReader) uncommon(t *goType) uint64 {
 	const flagUncommon = 1
-	if s.uint(t.at+typeFlags, 1)&flagUncommon == 0 {
+	if r.mem.uint(t.at+typeFlags, 1)&flagUncommon == 0 {
 		return 0
 	}
 
 	// An abi.UncommonType follows the words of the kind.
 	words := map[reflect.Kind]uint64{reflect.Struct: 4, reflect.Pointer: 1, reflect.Func: 1, reflect.Slice: 1,
-		reflect.Array: 3, reflect.Chan: 2, reflect.Map: s.release.MapWords, reflect.Interface: 4}[t.kind]
+		reflect.Array: 3, reflect.Chan: 2, reflect.Map: r.mapWords, reflect.Interface: 4}[t.kind]
 	return t.at + typeEnd + words*wordSize
 }
 
 // packageOf returns the import path of a named type's package, or "".
-func (s *State) packageOf(t *goType) string {
-	uncommon := s.uncommon(t)
+func (r *typeReader) packageOf(t *goType) string {
+	uncommon := r.uncommon(t)
 	if uncommon == 0 {
 		return ""
 	}
-	offset := int32(s.uint(uncommon, 4))
+	offset := int32(r.mem.uint(uncommon, 4))
 	if offset <= 0 {
 		return ""
 	}
-	return s.name(s.typesBase + uint64(offset))
+	return r.name(r.sections.typesBase + uint64(offset))
 }
 
 // importPath undoes the linker's escaping of the dots in the last element of a package's path.
@@ -181,10 +196,10 @@ type value struct {
 }
 
 // field returns a field of a struct. ok is false if there is none of that name and kind.
-func (s *State) field(v value, name string, kind reflect.Kind) (f value, ok bool) {
+func (r *typeReader) field(v value, name string, kind reflect.Kind) (f value, ok bool) {
 	for _, f := range v.t.fields {
 		if f.name == name {
-			t := s.typeAt(f.typeAt)
+			t := r.typeAt(f.typeAt)
 			return value{t, v.at + f.offset}, t.kind == kind
 		}
 	}
@@ -192,8 +207,8 @@ func (s *State) field(v value, name string, kind reflect.Kind) (f value, ok bool
 }
 
 // mustField is like field for a type whose layout is known.
-func (s *State) mustField(v value, name string, kind reflect.Kind) value {
-	f, ok := s.field(v, name, kind)
+func (r *typeReader) mustField(v value, name string, kind reflect.Kind) value {
+	f, ok := r.field(v, name, kind)
 	if !ok {
 		fail("%s has no field %s of kind %v", v.t.name, name, kind)
 	}
@@ -201,21 +216,29 @@ func (s *State) mustField(v value, name string, kind reflect.Kind) value {
 }
 
 // pointee returns the variable that a pointer refers to. Its address is 0 for nil.
-func (s *State) pointee(pointer value) value { return value{s.elem(pointer.t), s.word(pointer.at)} }
+func (r *typeReader) pointee(pointer value) value {
+	return value{r.elem(pointer.t), r.mem.word(pointer.at)}
+}
 
 // dynamic returns the value in an interface. Its type is nil for a nil interface.
-func (s *State) dynamic(v value) value {
-	typeAt := s.word(v.at)
+func (r *typeReader) dynamic(v value) value {
+	typeAt := r.mem.word(v.at)
 	if typeAt == 0 {
 		return value{}
 	}
 
-	if hasMethods := v.t != anyType && s.part(v.t, 2) > 0; hasMethods {
-		typeAt = s.word(typeAt + wordSize) // the word is an itab
+	if hasMethods := v.t != anyType && r.part(v.t, 2) > 0; hasMethods {
+		typeAt = r.mem.word(typeAt + wordSize) // the word is an itab
 	}
-	t := s.typeAt(typeAt)
+	t := r.typeAt(typeAt)
 	if t.direct {
 		return value{t, v.at + wordSize}
 	}
-	return value{t, s.word(v.at + wordSize)}
+	return value{t, r.mem.word(v.at + wordSize)}
+}
+
+// isSet reports whether a struct has a field of that name that is not zero.
+func (r *typeReader) isSet(v value, name string) bool {
+	f, _ := r.field(v, name, reflect.Invalid)
+	return f.t != nil && !r.mem.isZero(f)
 }

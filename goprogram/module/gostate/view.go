@@ -1,11 +1,6 @@
 package gostate
 
-import (
-	"math"
-	"reflect"
-	"strconv"
-	"time"
-)
+import "reflect"
 
 // form says how a value reads.
 type form uint8
@@ -86,9 +81,26 @@ func opaqueLeaf(name, part string) view {
 // maxIndirections bounds the pointers and interfaces that lead to one value. They can form a cycle.
 const maxIndirections = 64
 
+// viewer returns the view of any value. It follows pointers and interfaces, and reads structs. It leaves containers,
+// the types of libraries and the rules for twins to other components.
+type viewer struct {
+	mem        *reader
+	runtime    *runtimeReader
+	types      *typeReader
+	containers *containerReader
+	libraries  *libraryViewer
+	twinViews  *twinViewer
+	scalars    *scalarFormatter
+
+	// familiar is set if views get familiar texts. It is Options.Familiar, except within plainly.
+	familiar bool
+	// matching is set within formatter.matchText. Views then omit the parts in which corresponding items may differ.
+	matching bool
+}
+
 // view returns how v reads. An unreadable value is a leaf that says so.
-func (s *State) view(v value) (w view) {
-	if reason := catchUnreadable(func() { w = s.follow(v) }); reason != "" {
+func (vw *viewer) view(v value) (w view) {
+	if reason := catchUnreadable(func() { w = vw.follow(v) }); reason != "" {
 		return unreadableLeaf(reason)
 	}
 	return w
@@ -99,20 +111,20 @@ func unreadableLeaf(reason unreadable) view { return leaf(unreadablePrefix + str
 const unreadablePrefix = "<unreadable: "
 
 // follow goes through pointers, interfaces and atomic variables, and returns the view of what they lead to.
-func (s *State) follow(v value) view {
+func (vw *viewer) follow(v value) view {
 	name, boxed := v.t.name, false
 	var shared identity
 	var pointee extent
 	var taken route
 
 	for range maxIndirections {
-		s.spend(1)
-		if w, ok := s.replacedView(v); ok {
+		vw.mem.spend(1)
+		if w, ok := vw.twinViews.replacedView(v); ok {
 			return w
 		}
 
 		var w view
-		switch inner, isAtomic := s.unwrapAtomic(v); {
+		switch inner, isAtomic := vw.types.unwrapAtomic(v); {
 		case isAtomic && inner.at != 0:
 			if v.t.fields[len(v.t.fields)-1].offset != inner.at-v.at { // an atomic.Pointer
 				taken.pointers++
@@ -127,7 +139,7 @@ func (s *State) follow(v value) view {
 			w = leaf("nil")
 
 		case v.t.kind == reflect.Interface:
-			if v = s.dynamic(v); v.t != nil {
+			if v = vw.types.dynamic(v); v.t != nil {
 				name, boxed = v.t.name, true
 				taken.dynamicType = uint32(v.t.at)
 				continue
@@ -135,7 +147,7 @@ func (s *State) follow(v value) view {
 			w = leaf("nil")
 
 		case v.t.kind == reflect.Pointer:
-			if v = s.pointee(v); v.at != 0 {
+			if v = vw.types.pointee(v); v.at != 0 {
 				taken.pointers++
 				pointee = extentOf(v.t, v.at, v.t.size)
 				if v.t.pointers {
@@ -148,10 +160,10 @@ func (s *State) follow(v value) view {
 			}
 
 		default:
-			w = s.direct(v)
-			w.encodes = s.comparesReplies() && s.encodesItself(v.t)
-			if s.options.Familiar && !s.matching { // two values may have one familiar text
-				w.familiar = s.familiarText(v)
+			w = vw.direct(v)
+			w.encodes = vw.twinViews.rules.comparesReplies() && vw.types.encodesItself(v.t)
+			if vw.familiar && !vw.matching { // two values may have one familiar text
+				w.familiar = vw.scalars.familiarText(v)
 			}
 		}
 
@@ -172,127 +184,60 @@ func (s *State) follow(v value) view {
 }
 
 // direct returns the view of a value that is neither a pointer nor an interface.
-func (s *State) direct(v value) view {
-	s.check(v.at, 1, v.t.size)
-	if s.skipsTelemetry(v.t) {
+func (vw *viewer) direct(v value) view {
+	vw.mem.check(v.at, 1, v.t.size)
+	if vw.twinViews.skipsTelemetry(v.t) {
 		return view{form: hiddenForm}
 	}
-	if w, ok := s.wellKnown(v); ok {
+	if w, ok := vw.libraries.wellKnown(v); ok {
 		return w
 	}
-	if s.twins != nil {
-		return s.twinView(v)
+	if vw.twinViews.rules != nil {
+		return vw.twinViews.twinView(v)
 	}
-	w := s.plainView(v)
+	w := vw.plainView(v)
 	w.plain = v.t
 	return w
 }
 
-func (s *State) plainView(v value) view {
+func (vw *viewer) plainView(v value) view {
 	switch v.t.kind {
 	case reflect.Struct:
-		return s.record(v)
+		return vw.record(v)
 	case reflect.String:
-		return s.stringView(s.word(v.at), s.word(v.at+wordSize))
+		return vw.containers.stringView(vw.mem.word(v.at), vw.mem.word(v.at+wordSize))
 	case reflect.Array:
-		return s.elements(s.elem(v.t), v.at, s.part(v.t, 2))
+		return vw.containers.elements(vw.types.elem(v.t), v.at, vw.types.part(v.t, 2))
 	case reflect.Slice:
-		return s.slice(v)
+		return vw.containers.slice(v)
 	case reflect.Map:
-		return s.mapView(v)
+		return vw.containers.mapView(v)
 	case reflect.Chan:
-		return s.channel(v)
+		return vw.containers.channel(v)
 	case reflect.Func:
-		return s.function(v)
+		return vw.runtime.function(v)
 	case reflect.UnsafePointer:
-		if s.word(v.at) == 0 {
+		if vw.mem.word(v.at) == 0 {
 			return leaf("nil")
 		}
 		return opaqueLeaf("unsafe.Pointer", "the target of its unsafe.Pointer")
 	}
-	return leaf(s.scalar(v))
-}
-
-func (s *State) scalar(v value) string {
-	size := v.t.size
-	switch kind := v.t.kind; {
-	case kind == reflect.Bool:
-		return strconv.FormatBool(s.uint(v.at, 1) != 0)
-	case v.t.name == "time.Duration" && s.packageOf(v.t) == "time":
-		return time.Duration(s.word(v.at)).String()
-	case kind <= reflect.Int64:
-		unused := 64 - 8*size
-		return strconv.FormatInt(int64(s.uint(v.at, size)<<unused)>>unused, 10)
-	case kind <= reflect.Uintptr:
-		return strconv.FormatUint(s.uint(v.at, size), 10)
-	case kind <= reflect.Float64:
-		return strconv.FormatFloat(s.float(v.at, size), 'g', -1, int(8*size))
-	}
-	half := size / 2
-	return strconv.FormatComplex(complex(s.float(v.at, half), s.float(v.at+half, half)), 'g', -1, int(8*size))
-}
-
-func (s *State) float(at, size uint64) float64 {
-	if size == 4 {
-		return float64(math.Float32frombits(uint32(s.uint(at, 4))))
-	}
-	return math.Float64frombits(s.word(at))
-}
-
-func (s *State) stringView(data, length uint64) view {
-	s.check(data, length, 1)
-	return view{form: stringForm, data: data, length: length}
+	return leaf(vw.scalars.scalar(v))
 }
 
 // record returns the view of a struct, without the fields that hold nothing of the user's. Locks are among its
 // fields, since they are compared.
-func (s *State) record(v value) view {
-	s.spend(uint64(len(v.t.fields)))
+func (vw *viewer) record(v value) view {
+	vw.mem.spend(uint64(len(v.t.fields)))
 	w := view{form: recordForm, fields: make([]namedValue, 0, len(v.t.fields))}
 	isMessage := false
 	for _, f := range v.t.fields {
-		field := value{s.typeAt(f.typeAt), v.at + f.offset}
+		field := value{vw.types.typeAt(f.typeAt), v.at + f.offset}
 		isMessage = isMessage || isMessageState(field.t)
-		internal := isMessage && s.isMessageInternal(f.name, field) || s.isDefaultCost(v.t, f.name, field)
+		internal := isMessage && vw.isMessageInternal(f.name, field) || vw.isDefaultCost(v.t, f.name, field)
 		if f.name != "_" && !isMessageState(field.t) && !internal {
 			w.fields = append(w.fields, namedValue{f.name, field})
 		}
-	}
-	return w
-}
-
-func (s *State) slice(v value) view {
-	data := s.word(v.at)
-	if data == 0 {
-		return leaf("nil")
-	}
-	elem, length := s.elem(v.t), s.word(v.at+wordSize)
-	w := s.elements(elem, data, length)
-	w.storage = extentOf(v.t, data, length*elem.size)
-	return w
-}
-
-// elements returns the view of n consecutive values.
-func (s *State) elements(elem *goType, data, n uint64) view {
-	s.check(data, n, elem.size)
-	switch {
-	case elem.name == "uint8":
-		w := s.stringView(data, n)
-		w.isBytes = true
-		return w
-	case elem.size == 0 && n > 0: // there can be any number of them
-		return leaf("[" + strconv.FormatUint(n, 10) + " empty values]")
-	}
-
-	w := view{form: listForm, each: func(yield func(key, elem value) bool) {
-		for i := range n {
-			if s.spend(1); !yield(value{}, value{elem, data + i*elem.size}) {
-				return
-			}
-		}
-	}}
-	if !elem.pointers {
-		w.flat, w.data, w.length = elem, data, n*elem.size
 	}
 	return w
 }

@@ -24,23 +24,24 @@ const (
 )
 
 // readLocation returns the name of a time.Location, which may be nil, with its offset if that is fixed.
-func (s *State) readLocation(location value) (text string, _ zone) {
+func (lv *libraryViewer) readLocation(location value) (text string, _ zone) {
 	if location.at == 0 {
 		return `"UTC"`, zone{kind: fixedZone}
 	}
 
 	// time.Local gets its name on its first use.
-	name := s.inline(s.mustField(location, "name", reflect.String), changeLimits)
-	if (name == `""` || name == `"Local"`) && location.at < s.staticEnd {
+	name := lv.format.inline(lv.types.mustField(location, "name", reflect.String), changeLimits)
+	if (name == `""` || name == `"Local"`) && location.at < lv.sections.staticEnd {
 		return `"Local"`, zone{kind: localZone}
 	}
 
-	zones := s.mustField(location, "zone", reflect.Slice)
-	switch s.word(zones.at + wordSize) {
+	zones := lv.types.mustField(location, "zone", reflect.Slice)
+	switch lv.mem.word(zones.at + wordSize) {
 	case 0:
 		return name, zone{kind: fixedZone}
 	case 1:
-		offset := int64(s.word(s.mustField(value{s.elem(zones.t), s.word(zones.at)}, "offset", reflect.Int).at))
+		only := value{lv.types.elem(zones.t), lv.mem.word(zones.at)}
+		offset := int64(lv.mem.word(lv.types.mustField(only, "offset", reflect.Int).at))
 		return fmt.Sprintf("%s%+ds", name, offset), zone{kind: fixedZone, offset: int32(offset)}
 	}
 	return name, zone{kind: changingZone}
