@@ -59,10 +59,11 @@ func (c *Changes) NotCompared() []string {
 // shownSteps is the number of steps that a path keeps at each end.
 const shownSteps = 16
 
-func (c *comparison) pathText() string {
-	text := c.path[0].name
-	for i, p := range c.path[1:] {
-		switch left := len(c.path) - 1 - i; {
+// textOfPath returns a path as Change.Path has it. The middle of a long path is abridged.
+func textOfPath(path []pathStep) string {
+	text := path[0].name
+	for i, p := range path[1:] {
+		switch left := len(path) - 1 - i; {
 		case i == shownSteps && left > shownSteps:
 			text += fmt.Sprintf(" … %d steps … ", left-shownSteps)
 		case i > shownSteps && left > shownSteps:
@@ -140,7 +141,7 @@ func (c *comparison) change(before, after *view) Change {
 		before.familiar, after.familiar = "", ""
 	}
 
-	change := Change{Path: c.pathText(), Field: c.fieldText(), Declared: c.scope.declared}
+	change := Change{Path: textOfPath(c.path), Field: c.fieldText(), Declared: c.scope.declared}
 	limits := c.limitsFor(before, after)
 	if before != nil {
 		change.Before = c.a.format.inlineView(*before, limits)
@@ -164,26 +165,26 @@ func (c *comparison) limitsFor(before, after *view) inlineLimits {
 }
 
 // isGivenUp reports whether the program has declared that the current value is not kept at all.
-func (c *comparison) isGivenUp() bool {
-	return c.scope.declared == Tagged || c.scope.declared == Dropped || c.scope.declared == Metric
+func (s *scope) isGivenUp() bool {
+	return s.declared == Tagged || s.declared == Dropped || s.declared == Metric
 }
 
 func (c *comparison) skip(reason string) {
-	if c.changes.Incomplete == "" && !c.isGivenUp() {
-		c.changes.Incomplete = nameOf(c.pathText()) + " " + reason
+	if c.changes.Incomplete == "" && !c.scope.isGivenUp() {
+		c.changes.Incomplete = nameOf(textOfPath(c.path)) + " " + reason
 	}
 }
 
 // leaveOut notes that a part of the current value cannot be compared.
 func (c *comparison) leaveOut(part string) {
-	if !c.isGivenUp() {
-		c.leaveOutAt(c.fieldText(), part)
+	if !c.scope.isGivenUp() {
+		c.changes.addOpaque(c.fieldText(), part)
 	}
 }
 
-func (c *comparison) leaveOutAt(field, part string) {
+func (c *Changes) addOpaque(field, part string) {
 	text := nameOf(field) + ": " + part
-	if len(c.changes.Opaque) < maxOpaque && !slices.Contains(c.changes.Opaque, text) {
-		c.changes.Opaque = append(c.changes.Opaque, text)
+	if len(c.Opaque) < maxOpaque && !slices.Contains(c.Opaque, text) {
+		c.Opaque = append(c.Opaque, text)
 	}
 }

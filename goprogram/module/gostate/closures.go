@@ -20,7 +20,7 @@ type capture [2]uint32
 // compareClosures compares the variables of two closures of one function. It leaves the pointers among them to
 // compareCaptures, since their objects may come later.
 func (c *comparison) compareClosures(before, after uint64) {
-	if c.isGivenUp() || c.paths != nil {
+	if c.scope.isGivenUp() || c.paths != nil {
 		return
 	}
 
@@ -78,6 +78,6 @@ func (c *comparison) compareCaptures() {
 		delete(c.captures, c.pairings[i].at)
 	}
 	for _, field := range slices.Sorted(maps.Values(c.captures)) {
-		c.leaveOutAt(field, capturedVariables)
+		c.changes.addOpaque(field, capturedVariables)
 	}
 }

@@ -96,7 +96,7 @@ func Compare(a, b *State, path string, o Options) (Changes, error) {
 		return Changes{}, err
 	}
 
-	last := &shortcut{isOn: a.program.hash == b.program.hash}
+	last := &shortcut{a: a, b: b, isOn: a.program.hash == b.program.hash}
 	for {
 		c := newComparison(a, b, false)
 		c.shortcut = last.restarted()
@@ -190,7 +190,7 @@ func (c *comparison) compareItems(step pathStep, before, after value) {
 		if w := c.a.views.view(before); isNews(w) {
 			c.report(&w, nil)
 		}
-	case !c.isIdentical(before, after):
+	case !c.shortcut.isIdentical(before, after):
 		c.compare(c.a.views.view(before), c.b.views.view(after))
 	}
 	c.path = c.path[:depth]

@@ -13,6 +13,7 @@ import (
 
 // shortcut is the part of a comparison that skips identical values.
 type shortcut struct {
+	a, b *State
 	isOn bool
 	// hasSkipped is set once a value was skipped. Its objects then have no pairings.
 	hasSkipped bool
@@ -33,7 +34,7 @@ const maxFutile = 32
 
 // restarted returns the same shortcut for a new comparison.
 func (s *shortcut) restarted() shortcut {
-	return shortcut{isOn: s.isOn, wanted: s.wanted, futile: map[*goType]int{}}
+	return shortcut{a: s.a, b: s.b, isOn: s.isOn, wanted: s.wanted, futile: map[*goType]int{}}
 }
 
 // span is the memory from start up to end.
@@ -81,41 +82,40 @@ func (s *shortcut) isWanted(at, n uint64) bool {
 
 // isIdentical reports whether two values have the same bytes, and all that they reach the same addresses and bytes. It
 // errs towards no.
-func (c *comparison) isIdentical(before, after value) (same bool) {
-	short := &c.shortcut
-	if !short.isOn || short.futile[before.t] == maxFutile {
+func (s *shortcut) isIdentical(before, after value) (same bool) {
+	if !s.isOn || s.futile[before.t] == maxFutile {
 		return false
 	}
 
-	short.objectsLeft = maxIdenticalObjects
-	_ = catchUnreadable(func() { same = c.sameValues(before, after) })
+	s.objectsLeft = maxIdenticalObjects
+	_ = catchUnreadable(func() { same = s.sameValues(before, after) })
 	switch {
 	case same:
-		short.hasSkipped = true
-		delete(short.futile, before.t)
-	case short.objectsLeft < 0:
-		short.futile[before.t]++
+		s.hasSkipped = true
+		delete(s.futile, before.t)
+	case s.objectsLeft < 0:
+		s.futile[before.t]++
 	}
 	return same
 }
 
-func (c *comparison) sameValues(before, after value) bool {
+func (s *shortcut) sameValues(before, after value) bool {
 	// Package reflect makes descriptors in the heap, where an address may stand for two types.
 	t := before.t
-	isOneType := t.at == after.t.at && t.at < c.a.sections.staticEnd
-	return isOneType && c.sameBytes(before.at, after.at, t.size) && c.sameTargets(t, before.at, after.at)
+	isOneType := t.at == after.t.at && t.at < s.a.sections.staticEnd
+	return isOneType && s.sameBytes(before.at, after.at, t.size) && s.sameTargets(t, before.at, after.at)
 }
 
 // sameBytes reports whether the first state has the n bytes at x that the second has at y.
-func (c *comparison) sameBytes(x, y, n uint64) bool {
-	c.a.mem.check(x, n, 1)
-	c.shortcut.objectsLeft -= 1 + int(n/PageSize)
-	if c.shortcut.objectsLeft < 0 {
+func (s *shortcut) sameBytes(x, y, n uint64) bool {
+	s.a.mem.check(x, n, 1)
+	s.objectsLeft -= 1 + int(n/PageSize)
+	if s.objectsLeft < 0 {
 		return false
 	}
 
 	for n > 0 {
-		a, b := c.a.mem.rest(x), c.b.mem.rest(y)
+		a, b := s.a.mem.rest(x), s.b.mem.rest(y)
 		length := min(n, uint64(len(a)), uint64(len(b)))
 		if !bytes.Equal(a[:length], b[:length]) {
 			return false
@@ -126,14 +126,14 @@ func (c *comparison) sameBytes(x, y, n uint64) bool {
 }
 
 // sameObjects is isIdentical for n values that both states have at one address.
-func (c *comparison) sameObjects(t *goType, at, n uint64) bool {
-	c.a.mem.check(at, n, t.size)
-	return !c.shortcut.isWanted(at, n*t.size) && c.sameBytes(at, at, n*t.size) && c.sameItemTargets(t, at, at, n)
+func (s *shortcut) sameObjects(t *goType, at, n uint64) bool {
+	s.a.mem.check(at, n, t.size)
+	return !s.isWanted(at, n*t.size) && s.sameBytes(at, at, n*t.size) && s.sameItemTargets(t, at, at, n)
 }
 
-func (c *comparison) sameItemTargets(t *goType, x, y, n uint64) bool {
+func (s *shortcut) sameItemTargets(t *goType, x, y, n uint64) bool {
 	for i := uint64(0); t.pointers && i < n; i++ {
-		if !c.sameTargets(t, x+i*t.size, y+i*t.size) {
+		if !s.sameTargets(t, x+i*t.size, y+i*t.size) {
 			return false
 		}
 	}
@@ -141,35 +141,34 @@ func (c *comparison) sameItemTargets(t *goType, x, y, n uint64) bool {
 }
 
 // sameTargets follows the pointers in the values at x and y, whose own bytes are equal.
-func (c *comparison) sameTargets(t *goType, x, y uint64) bool {
-	s := c.a
+func (s *shortcut) sameTargets(t *goType, x, y uint64) bool {
 	switch {
 	case !t.pointers:
 		return true
 	case t.kind == reflect.Array:
-		return c.sameItemTargets(s.types.elem(t), x, y, s.types.part(t, 2))
+		return s.sameItemTargets(s.a.types.elem(t), x, y, s.a.types.part(t, 2))
 	case t.kind == reflect.Struct:
-		for _, f := range s.types.pointerFields(t) {
-			if !c.sameTargets(f.t, x+f.at, y+f.at) {
+		for _, f := range s.a.types.pointerFields(t) {
+			if !s.sameTargets(f.t, x+f.at, y+f.at) {
 				return false
 			}
 		}
 		return true
 	}
 
-	switch target := s.mem.word(x); {
+	switch target := s.a.mem.word(x); {
 	case target == 0:
 		return true
 	case t.kind == reflect.String:
-		return c.sameBytes(target, target, s.mem.word(x+wordSize))
+		return s.sameBytes(target, target, s.a.mem.word(x+wordSize))
 	case t.kind == reflect.Slice:
-		return c.sameObjects(s.types.elem(t), target, s.mem.word(x+wordSize))
+		return s.sameObjects(s.a.types.elem(t), target, s.a.mem.word(x+wordSize))
 	case t.kind == reflect.Pointer:
-		return !s.types.hasHiddenPart(t) && c.sameObjects(s.types.elem(t), target, 1)
+		return !s.a.types.hasHiddenPart(t) && s.sameObjects(s.a.types.elem(t), target, 1)
 	case t.kind == reflect.Map:
-		return c.sameSmallMaps(t, target)
+		return s.sameSmallMaps(t, target)
 	case t.kind == reflect.Interface:
-		return c.sameValues(s.types.dynamic(value{t, x}), c.b.types.dynamic(value{t, y}))
+		return s.sameValues(s.a.types.dynamic(value{t, x}), s.b.types.dynamic(value{t, y}))
 	}
 	return false // the types of a function, a channel and an unsafe.Pointer do not say what they reach
 }
@@ -197,14 +196,13 @@ func (r *typeReader) hasHiddenPart(t *goType) bool {
 }
 
 // sameSmallMaps is isIdentical for a map that has at most one group.
-func (c *comparison) sameSmallMaps(t *goType, header uint64) bool {
-	s := c.a
-	isSmall := s.mem.word(header+mapDirectoryLength) == 0
-	if !isSmall || c.shortcut.isWanted(header, 1) || !c.sameBytes(header, header, mapDirectoryLength+wordSize) {
+func (s *shortcut) sameSmallMaps(t *goType, header uint64) bool {
+	isSmall := s.a.mem.word(header+mapDirectoryLength) == 0
+	if !isSmall || s.isWanted(header, 1) || !s.sameBytes(header, header, mapDirectoryLength+wordSize) {
 		return false
 	}
-	group := s.mem.word(header + mapDirectory)
-	return group == 0 || c.sameObjects(s.types.typeAt(s.types.part(t, 2)), group, 1)
+	group := s.a.mem.word(header + mapDirectory)
+	return group == 0 || s.sameObjects(s.a.types.typeAt(s.a.types.part(t, 2)), group, 1)
 }
 
 // dropIdentical removes the entries that two tables have at the same place, and that are identical.
@@ -224,7 +222,8 @@ func (c *comparison) dropIdentical(a, b *collected) {
 		}
 
 		isAtSamePlace := j < len(b.items) && b.items[j].key == item.key
-		if isAtSamePlace && c.isIdentical(a.key(i), b.key(j)) && c.isIdentical(a.elem(i), b.elem(j)) {
+		if isAtSamePlace && c.shortcut.isIdentical(a.key(i), b.key(j)) &&
+			c.shortcut.isIdentical(a.elem(i), b.elem(j)) {
 			c.countVisit()
 			j++
 		} else {

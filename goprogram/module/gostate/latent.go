@@ -39,7 +39,7 @@ func (c *comparison) takeLatent(before, after *view) bool {
 func (c *comparison) addLatent(l Latent, before, after *view) {
 	c.latentChanges++
 	list, field := &c.twins.found.Latent, c.fieldText()
-	l.Subject = c.subject()
+	l.Subject = c.a.shapes.subjectOf(c.path)
 
 	isRepeated := slices.ContainsFunc(*list, func(old Latent) bool {
 		isAlike := old.Subject == l.Subject && old.Shape == l.Shape && old.Wider == l.Wider
@@ -161,10 +161,10 @@ func (m *matcher) sortedIndices(c collected) (indices []int) {
 	return indices
 }
 
-// subject returns Latent.Subject for the current path.
-func (c *comparison) subject() string {
+// subjectOf returns Latent.Subject for a path.
+func (sc *shapeClassifier) subjectOf(path []pathStep) string {
 	var fields, innermost, outermost string
-	for _, step := range slices.Backward(c.path) {
+	for _, step := range slices.Backward(path) {
 		if step.in == nil {
 			continue
 		}
@@ -172,10 +172,10 @@ func (c *comparison) subject() string {
 		fields = "." + step.name + fields
 		switch {
 		case isUnnamed(step.in):
-		case c.a.shapes.shapeOf(step.in).own:
-			return strings.TrimSuffix(c.a.shapes.declaredName(step.in)+fields+"/"+innermost, "/")
+		case sc.shapeOf(step.in).own:
+			return strings.TrimSuffix(sc.declaredName(step.in)+fields+"/"+innermost, "/")
 		default:
-			outermost = c.a.shapes.declaredName(step.in) + fields
+			outermost = sc.declaredName(step.in) + fields
 			innermost = cmp.Or(innermost, outermost)
 			fields = ""
 		}
@@ -188,24 +188,24 @@ func (c *comparison) subject() string {
 	return outermost + "/" + innermost
 }
 
-// isExcusedByType asks TwinOptions.ExcusesIn about each struct around the current path.
-func (c *comparison) isExcusedByType() (excused bool) {
-	for i, step := range c.path {
-		isInMiddle := i > shownSteps && i < len(c.path)-shownSteps // of a chain, whose types repeat
+// isExcusedByType asks TwinOptions.ExcusesIn about each struct around the end of a path.
+func (r *twinRules) isExcusedByType(shapes *shapeClassifier, path []pathStep) (excused bool) {
+	for i, step := range path {
+		isInMiddle := i > shownSteps && i < len(path)-shownSteps // of a chain, whose types repeat
 		if isInMiddle || step.in == nil || isUnnamed(step.in) {
 			continue
 		}
 
 		// A line that begins with a field of the machine is a path.
-		name, root := c.a.shapes.declaredName(step.in), c.path[1].in
+		name, root := shapes.declaredName(step.in), path[1].in
 		if root == nil || !root.is(root.pkg, name) {
-			excused = c.twins.ExcusesIn(name, fieldOfPath(c.path[i:])) || excused
+			excused = r.ExcusesIn(name, fieldOfPath(path[i:])) || excused
 		}
 	}
 
-	if subject := c.subject(); strings.Contains(subject, "/") {
+	if subject := shapes.subjectOf(path); strings.Contains(subject, "/") {
 		dot := strings.LastIndex(subject, ".")
-		excused = c.twins.ExcusesIn(subject[:dot], subject[dot+1:]) || excused
+		excused = r.ExcusesIn(subject[:dot], subject[dot+1:]) || excused
 	}
 	return excused
 }

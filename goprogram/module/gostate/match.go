@@ -282,7 +282,8 @@ func (c *comparison) compareLists(before, after view) {
 
 // beginAlike reports whether the first elements of two lists read alike.
 func (c *comparison) beginAlike(a, b collected) bool {
-	return c.isIdentical(a.elem(0), b.elem(0)) || c.a.matcher.elementHash(a, 0) == c.b.matcher.elementHash(b, 0)
+	return c.shortcut.isIdentical(a.elem(0), b.elem(0)) ||
+		c.a.matcher.elementHash(a, 0) == c.b.matcher.elementHash(b, 0)
 }
 
 // nearestMatch returns the fewest elements to skip in a and b until they begin alike. If it finds no match, it skips as

@@ -102,11 +102,11 @@ func (sc *shapeClassifier) isPrivate(t *goType, field string) bool {
 	return len(sent) > 0 && !slices.Contains(sent, field)
 }
 
-// notePrivate records the private fields near the end of the current path.
-func (c *comparison) notePrivate() {
-	found := &c.twins.found
-	for _, step := range c.path[max(0, len(c.path)-shownSteps):] {
-		if !c.a.shapes.isPrivate(step.in, step.name) {
+// notePrivate records the private fields near the end of a path.
+func (r *twinRules) notePrivate(shapes *shapeClassifier, path []pathStep) {
+	found := &r.found
+	for _, step := range path[max(0, len(path)-shownSteps):] {
+		if !shapes.isPrivate(step.in, step.name) {
 			continue
 		}
 		if m := (Member{step.in.at, step.name}); !slices.Contains(found.Private, m) {

@@ -48,7 +48,7 @@ func (c *comparison) pair(before, after extent) {
 	c.paired++
 	if c.paths != nil {
 		if _, wanted := c.paths[c.paired]; wanted {
-			c.paths[c.paired] = place{path: c.pathText(), field: c.fieldText()}
+			c.paths[c.paired] = place{path: textOfPath(c.path), field: c.fieldText()}
 		}
 		return
 	}
@@ -56,21 +56,32 @@ func (c *comparison) pair(before, after extent) {
 		typeAt: before.typeAt, number: c.paired, hook: c.scope.hook, accepted: c.scope.accepted})
 }
 
-// conflicts returns the differences in sharing that are losses, and those that the program has accepted.
-func (c *comparison) conflicts() (lost, accepted []conflict) {
-	// The losses are found without the accepted pairings, one of which could hide a conflict between two others.
-	isAccepted := func(p pairing) bool { return p.accepted }
-	if slices.ContainsFunc(c.pairings, isAccepted) {
-		accepted = slices.DeleteFunc(c.allConflicts(), func(k conflict) bool { return !k.accepted })
-		c.pairings = slices.DeleteFunc(c.pairings, isAccepted)
-	}
-	return c.allConflicts(), accepted
+// conflictFinder finds the conflicts among the pairings of a finished comparison.
+type conflictFinder struct {
+	// types and declared belong to the first state.
+	types    *typeReader
+	declared *declarationReader
+	// sameLayout is set if both states are of one module. Another module may lay out its structs differently, so there
+	// two pairings overlap only if they have the same address and type.
+	sameLayout bool
+	pairings   []pairing
 }
 
-// allConflicts returns the conflicts between c.pairings, in the order of the comparison.
-func (c *comparison) allConflicts() (found []conflict) {
+// conflicts returns the differences in sharing that are losses, and those that the program has accepted.
+func (f *conflictFinder) conflicts() (lost, accepted []conflict) {
+	// The losses are found without the accepted pairings, one of which could hide a conflict between two others.
+	isAccepted := func(p pairing) bool { return p.accepted }
+	if slices.ContainsFunc(f.pairings, isAccepted) {
+		accepted = slices.DeleteFunc(f.allConflicts(), func(k conflict) bool { return !k.accepted })
+		f.pairings = slices.DeleteFunc(f.pairings, isAccepted)
+	}
+	return f.allConflicts(), accepted
+}
+
+// allConflicts returns the conflicts between f.pairings, in the order of the comparison.
+func (f *conflictFinder) allConflicts() (found []conflict) {
 	for side := range 2 {
-		found = append(found, c.conflictsOn(side)...)
+		found = append(found, f.conflictsOn(side)...)
 	}
 	slices.SortFunc(found, func(x, y conflict) int {
 		return cmp.Or(cmp.Compare(x.second, y.second), cmp.Compare(x.first, y.first))
@@ -79,29 +90,27 @@ func (c *comparison) allConflicts() (found []conflict) {
 }
 
 // conflictsOn returns the pairings that overlap on the given side, but not on the other.
-func (c *comparison) conflictsOn(side int) (found []conflict) {
-	// Another module may lay out its structs differently, so only equal addresses of one type say something there.
-	sameLayout := c.a.program.hash == c.b.program.hash
+func (f *conflictFinder) conflictsOn(side int) (found []conflict) {
 	typeOf := func(p pairing) uint32 {
-		if sameLayout {
+		if f.sameLayout {
 			return 0
 		}
 		return p.typeAt
 	}
-	slices.SortFunc(c.pairings, func(x, y pairing) int {
+	slices.SortFunc(f.pairings, func(x, y pairing) int {
 		return cmp.Or(cmp.Compare(x.at[side], y.at[side]), cmp.Compare(typeOf(x), typeOf(y)),
 			cmp.Compare(x.number, y.number))
 	})
 
 	end := func(p pairing) uint64 { return uint64(p.at[side]) + uint64(p.size) }
 	var widest pairing // the one so far that ends last
-	for _, p := range c.pairings {
+	for _, p := range f.pairings {
 		overlaps := uint64(p.at[side]) < end(widest)
-		if !sameLayout {
+		if !f.sameLayout {
 			overlaps = p.at[side] == widest.at[side] && p.typeAt == widest.typeAt
 		}
 		inStep := p.at[1]-p.at[0] == widest.at[1]-widest.at[0]
-		if overlaps && !inStep && !c.hooksMaySplit(p, widest) {
+		if overlaps && !inStep && !f.hooksMaySplit(p, widest) {
 			found = append(found, conflict{first: min(widest.number, p.number), second: max(widest.number, p.number),
 				split: side == 0, accepted: p.accepted || widest.accepted})
 		}
@@ -114,11 +123,11 @@ func (c *comparison) conflictsOn(side int) (found []conflict) {
 
 // hooksMaySplit reports whether two pairings need not agree. A hook arranges its own objects as it likes. Values with
 // hooks that were copied from each other share the objects of libraries, which mostly never change.
-func (c *comparison) hooksMaySplit(p, q pairing) bool {
+func (f *conflictFinder) hooksMaySplit(p, q pairing) bool {
 	if p.hook == 0 || q.hook == 0 {
 		return false
 	}
-	return p.hook == q.hook || !c.a.declared.isOwn(c.a.types.typeAt(uint64(p.typeAt)))
+	return p.hook == q.hook || !f.declared.isOwn(f.types.typeAt(uint64(p.typeAt)))
 }
 
 // place is a path, with and without its keys and indices.
@@ -127,7 +136,9 @@ type place struct{ path, field string }
 // compareSharing adds the differences in sharing. Paths are too costly to keep for each pairing, so again repeats the
 // comparison to learn those of the conflicts.
 func (c *comparison) compareSharing(again func(*comparison)) {
-	lost, accepted := c.conflicts()
+	finder := conflictFinder{types: &c.a.types, declared: &c.a.declared,
+		sameLayout: c.a.program.hash == c.b.program.hash, pairings: c.pairings}
+	lost, accepted := finder.conflicts()
 	c.pairings = nil
 	c.changes.More += uint64(len(lost))
 	c.changes.MoreDeclared += uint64(len(accepted))

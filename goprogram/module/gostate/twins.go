@@ -143,7 +143,7 @@ func (c *comparison) noteTwinChange(before, after *view) {
 		return
 	}
 
-	c.notePrivate()
+	c.twins.notePrivate(&c.a.shapes, c.path)
 	found.Public = found.Public || c.scope.exposure != withheld || isError(before) || isError(after)
 
 	name := c.fieldText()
@@ -175,7 +175,7 @@ func (c *comparison) isExcused() bool {
 
 	// Both are asked, since each marks its directives as used.
 	byPath := c.twins.Excuses != nil && c.twins.Excuses(c.fieldText())
-	byType := c.twins.ExcusesIn != nil && c.isExcusedByType()
+	byType := c.twins.ExcusesIn != nil && c.twins.isExcusedByType(&c.a.shapes, c.path)
 	if byPath || byType {
 		c.twins.found.Excused = true
 	}
