@@ -7,6 +7,10 @@ import (
 	"strings"
 )
 
+// This file finds the state in a module's memory. Package guest, which runs inside the module, keeps an "anchor" among
+// its package variables: an interface with a known sample value, followed by an interface with the state. If the sample
+// reads as expected, this package has understood the memory layout of that version of Go.
+
 // openSteps bounds the work of Open. It allows for a search through the code's tables of a very large module.
 const openSteps = 50_000_000
 
@@ -38,8 +42,7 @@ const (
 	moduleTypes     = 37
 )
 
-// findRoot searches the program's variables for the anchor of package guest: an interface that holds its sample, and
-// then one that holds the state.
+// findRoot sets the sections and the root of s. It scans the package variables for the anchor.
 func (s *State) findRoot(p *Program) {
 	module := s.runtime.findModuleData()
 	bounds := func(word uint64) (from, to uint64) {
@@ -52,13 +55,14 @@ func (s *State) findRoot(p *Program) {
 	s.sections.readOnly = s.mem.word(module + p.release.ReadOnly*wordSize)
 	_, s.sections.staticEnd = bounds(moduleVariables)
 
+	// The variable has no name in the memory, so each word that may be the type of an interface is tried.
 	var candidates []value
 	for at, end := bounds(moduleVariables); at < end; at += wordSize {
 		if t := s.mem.word(at); t < s.sections.typesBase || t >= typesEnd {
 			continue
 		}
 
-		// Many other variables point to the same section, such as strings.
+		// Many other variables point to the same section, such as strings. Most of those fail to read as an interface.
 		var v value
 		var pkg string
 		_ = catchUnreadable(func() {
@@ -81,7 +85,7 @@ func (s *State) findRoot(p *Program) {
 	}
 
 	// Release 0.4.0 has no anchor. It keeps the state in an interface, which a pointer to its baseline follows. If a
-	// variable of the user's looks the same, there is no way to tell.
+	// variable of the user's looks the same, the two cannot be told apart.
 	if len(candidates) != 1 {
 		fail("%d variables look like its state", len(candidates))
 	}
@@ -105,8 +109,8 @@ func (s *State) isBaseline(at uint64) bool {
 	}) == ""
 }
 
-// The sample of package guest (anchor.go there), and how it must read. Modules keep their sample for ever: a new one
-// needs a new name.
+// These constants describe the sample of package guest (anchor.go there), and the text that it must read as. Modules
+// that are already built keep their sample, so a changed sample needs a new type name.
 const (
 	guestPackage = "/lockstep_main/guest"
 	sampleType   = "*guest.sample1"
@@ -115,6 +119,7 @@ const (
 		`Shared: {"k": 2}, Queue: [2, 3]}`
 )
 
+// checkSample fails unless the sample reads as sampleText.
 func (s *State) checkSample(sample value) {
 	if got := s.format.inline(sample, keyLimits); got != sampleText {
 		fail("a known value reads as %s", got)

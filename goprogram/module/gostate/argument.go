@@ -8,16 +8,19 @@ import (
 )
 
 const (
-	// baselineWords bounds the position of the state within a state.Baseline.
+	// baselineWords bounds the offset of the argument within a state.Baseline, in words.
 	baselineWords = 16
-	// maxArgumentBytes is far more than a message carries.
+	// maxArgumentBytes bounds the length of an argument. It is far more than a message carries.
 	maxArgumentBytes = 64 << 20
 )
 
-// Argument returns the Candid or JSON with which New was called. The module keeps it for the next upgrade, in a
-// state.Baseline to which a variable points. There it directly precedes an interface that holds the state.
+// Argument returns the Candid or JSON with which the program's New was called.
+//
+// The module keeps the argument for the next upgrade, in a state.Baseline to which a package variable points. The
+// variable has no name in the memory, so Argument tries each variable that points into the heap.
 func (s *State) Argument() (argument []byte, err error) {
 	s.begin(Options{Steps: openSteps})
+
 	var found bool
 	err = catchFailure(func() {
 		for at := s.runtime.variablesStart(); at < s.sections.staticEnd && !found; at += wordSize {
@@ -32,6 +35,8 @@ func (s *State) Argument() (argument []byte, err error) {
 	return argument, err
 }
 
+// argumentIn returns the argument, if the object at an address is a state.Baseline. In that struct, the argument's
+// slice directly precedes an interface that holds the state.
 func (s *State) argumentIn(baseline uint64) (argument []byte, found bool) {
 	const sliceBytes = 3 * wordSize
 	for slice := baseline; slice < baseline+baselineWords*wordSize; slice += wordSize {

@@ -7,10 +7,13 @@ import (
 	"strings"
 )
 
+// Two priority queues with the same elements may hold them in different orders, since the order within a binary heap
+// depends on the order of insertion. This file recognizes heaps, so that twins are compared by their sorted elements.
+
 // isHeap reports whether t is a slice that implements heap.Interface.
 //
-// The order in a heap follows that of the insertions. Only the names of the methods are checked, not that order, which
-// errs towards a warning for a stack or a queue that has them too.
+// Only the names of the methods are checked, and not the heap's invariant. So a stack or a queue with such methods
+// counts as a heap, and a difference in its order causes only a warning.
 func (sc *shapeClassifier) isHeap(t *goType) bool {
 	isNamedSlice := t.kind == reflect.Slice && !strings.HasPrefix(t.name, "[]")
 	return isNamedSlice && sc.hasHeapMethods(t)
@@ -23,17 +26,19 @@ func (sc *shapeClassifier) hasHeapMethods(t *goType) bool {
 // heapField is the field in which a struct keeps the elements of a heap.
 type heapField struct {
 	name string
-	// slice stands for the type of the elements' slice, and has the shape of a heap.
+	// slice is a copy of the type of the elements' slice, marked as a heap. Other slices of that type stay unmarked.
 	slice *goType
-	// indirect is set if the field points to a list, which has the slice at offset.
+	// indirect is set if the field points to a struct that holds the slice.
 	indirect bool
-	offset   uint64
+	// offset is the offset of the slice in that struct, if indirect is set.
+	offset uint64
 }
 
-// heapFieldOf returns the field with the elements, if the struct t implements heap.Interface, or is a library's type
-// that is called a heap and holds a function to order them. Otherwise it returns nil.
+// heapFieldOf returns the field with the elements if the struct t is a heap, and otherwise nil. A struct is a heap if
+// it implements heap.Interface, or if it is a library's, has a name that ends in "heap", and has one function field.
 //
-// The name finds the heaps that do without package heap. It errs towards a warning, as isHeap does.
+// The test by name finds the heaps that do not use container/heap. As with isHeap, a wrong guess causes a warning in
+// place of a violation.
 func (sc *shapeClassifier) heapFieldOf(t *goType) *heapField {
 	name, _, _ := strings.Cut(t.name, "[")
 	isCalledHeap := !t.shape.own && strings.HasSuffix(strings.ToLower(name), "heap")
@@ -42,10 +47,10 @@ func (sc *shapeClassifier) heapFieldOf(t *goType) *heapField {
 		return nil
 	}
 
+	// The elements are in the only slice. In github.com/emirpasic/gods, that slice is behind the only pointer.
 	f, found := sc.types.onlyField(t, reflect.Slice)
 	h := &heapField{name: f.name}
 	if list, ok := sc.types.onlyField(t, reflect.Pointer); !found && ok && isCalledHeap {
-		// as in github.com/emirpasic/gods
 		f, found = sc.types.onlyField(sc.types.elem(sc.types.typeAt(list.typeAt)), reflect.Slice)
 		h = &heapField{name: list.name, indirect: true, offset: f.offset}
 	}
@@ -59,6 +64,8 @@ func (sc *shapeClassifier) heapFieldOf(t *goType) *heapField {
 	return h
 }
 
+// markHeapElements records that the elements of the slice type heap lie in a heap, so that their index fields may count
+// as layout.
 func (sc *shapeClassifier) markHeapElements(heap *goType) {
 	elem := sc.types.elem(heap)
 	if elem.kind == reflect.Pointer {
@@ -67,7 +74,7 @@ func (sc *shapeClassifier) markHeapElements(heap *goType) {
 	sc.shapeOf(elem).inHeap = true
 }
 
-// exposeHeap makes the field h among the fields of a struct read as a heap.
+// exposeHeap changes the field h among the fields of a struct, so that it reads as a slice that is a heap.
 func (tv *twinViewer) exposeHeap(fields []namedValue, h *heapField) {
 	for i, f := range fields {
 		switch {
@@ -82,7 +89,7 @@ func (tv *twinViewer) exposeHeap(fields []namedValue, h *heapField) {
 
 // sortedView returns the view of a slice with its elements in the order of their texts.
 func (tv *twinViewer) sortedView(slice value) view {
-	w := tv.containers.slice(slice)
+	w := tv.containers.sliceView(slice)
 	if w.each == nil {
 		return w
 	}
@@ -96,12 +103,15 @@ func (tv *twinViewer) sortedView(slice value) view {
 			}
 			elements = append(elements, entry{tv.format.matchText(elem, tieLimits), elem})
 		}
+
 		slices.SortStableFunc(elements, func(a, b entry) int {
 			if a.key != b.key {
 				return cmp.Compare(a.key, b.key)
 			}
-			return cmp.Compare(tv.heapIndex(a.elem), tv.heapIndex(b.elem)) // it may be data, and the texts omit it
+			// The texts omit the index field, which may be data, so it breaks ties.
+			return cmp.Compare(tv.heapIndex(a.elem), tv.heapIndex(b.elem))
 		})
+
 		for _, e := range elements {
 			if !yield(value{}, e.elem) {
 				return

@@ -8,21 +8,27 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// treeNode has the offsets of the links in a node of a binary tree, and the type of the rest.
+// Two balanced search trees with the same elements may have different shapes, since rotations depend on the order of
+// insertion. This file recognizes the nodes of binary trees, so that twins are compared by their elements in order.
+
+// treeNode describes a struct type that is the node of a binary tree.
 type treeNode struct {
+	// left, right and parent are the offsets of the links. parent is valid only if hasParent is set.
 	left, right, parent uint64
 	hasParent           bool
-	element             *goType
+	// element is a synthetic struct type with the fields that hold the node's data.
+	element *goType
 	// declared is the type of the whole node.
 	declared *goType
-	// excused has the numbers that element omits: local ones, and a library's bookkeeping.
-	excused []structField
+	// omittedNumbers has the numeric fields that element omits: local fields, and a library's balancing data.
+	omittedNumbers []structField
 }
 
 // treeLinks returns the description of t, if it is the node of a binary tree.
 //
-// The nodes of a doubly linked list have two links too, so these must be an array or be named like left and right.
-// Other names err towards a violation. A tree whose shape is data, such as an expression, errs towards a warning.
+// The nodes of a doubly linked list have two links too, so the links must be an array of two, or be named like left and
+// right. A tree with other names is compared link by link, which may cause a false violation. If a tree's shape is
+// data, as in an expression, a difference in that shape causes only a warning.
 func (sc *shapeClassifier) treeLinks(t *goType) (n treeNode, ok bool) {
 	isLink := func(field *goType) bool { return field.kind == reflect.Pointer && sc.types.elem(field).at == t.at }
 	var left, right bool
@@ -30,7 +36,7 @@ func (sc *shapeClassifier) treeLinks(t *goType) (n treeNode, ok bool) {
 
 	for _, f := range t.fields {
 		switch field := sc.types.typeAt(f.typeAt); {
-		case field.kind == reflect.Array && sc.types.part(field, 2) == 2 && isLink(sc.types.elem(field)):
+		case field.kind == reflect.Array && sc.types.kindWord(field, 2) == 2 && isLink(sc.types.elem(field)):
 			n.left, n.right = f.offset, f.offset+wordSize
 			left, right = true, true
 		case isLink(field) && library.LeftName.MatchString(f.name):
@@ -41,7 +47,7 @@ func (sc *shapeClassifier) treeLinks(t *goType) (n treeNode, ok bool) {
 			n.parent, n.hasParent = f.offset, true
 		case sc.isLocal(t, f.name), !t.shape.own && mayBalance(f.name, field):
 			if isNumber(field) {
-				n.excused = append(n.excused, f)
+				n.omittedNumbers = append(n.omittedNumbers, f)
 			}
 		default:
 			rest = append(rest, f)
@@ -56,26 +62,29 @@ func (sc *shapeClassifier) treeLinks(t *goType) (n treeNode, ok bool) {
 	return n, true
 }
 
-// mayBalance reports whether a field is named like those that keep a binary tree balanced.
-// In a library's node that is enough to omit it, since nothing can confirm a treap's priority. That errs towards a
-// warning.
+// mayBalance reports whether a field is a number with a name such as height or color, as used to balance a tree.
+//
+// In a library's node the name is enough to omit the field, since no formula can confirm a treap's random priority. If
+// the field holds data, its difference causes only a warning.
 func mayBalance(name string, t *goType) bool {
 	return isNumber(t) && (library.ShapeName.MatchString(name) || library.LevelName.MatchString(name))
 }
 
+// isNumber reports whether t is a number or a bool.
 func isNumber(t *goType) bool { return scalarSizes[t.kind] != 0 }
 
-// treeView returns the view of the whole tree that a node belongs to: its elements in order. If nothing tells the nodes
-// apart, as in a trie, then the paths to them are the tree's data, and are compared too.
+// treeView returns the view of the whole tree that a node belongs to: its elements in order. If all nodes are equal, as
+// in a trie, then the shape is the tree's data, and is compared too.
 func (tv *twinViewer) treeView(node value, n *treeNode) view {
 	root := tv.rootOf(node.at, n)
 	w := view{form: listForm, each: func(yield func(_, elem value) bool) {
-		// Leaves may point to a sentinel, which points to itself.
+		// This is an in-order traversal. Leaves may point to a sentinel that points to itself, so it skips seen nodes.
 		seen := map[uint64]bool{0: true}
 		var pending []uint64
 		for at := root; ; at = tv.mem.word(at + n.right) {
 			for ; !seen[at]; at = tv.mem.word(at + n.left) {
-				seen[at], pending = true, append(pending, at)
+				seen[at] = true
+				pending = append(pending, at)
 			}
 			if len(pending) == 0 {
 				return
@@ -87,8 +96,8 @@ func (tv *twinViewer) treeView(node value, n *treeNode) view {
 		}
 	}}
 
-	// The text of an element may lead back to its tree.
-	if !tv.views.matching && tv.nodesAreAlike(w, n) {
+	// An element may lead back to its tree. allNodesEqual calls matchText, so within matchText it would recurse.
+	if !tv.views.matching && tv.allNodesEqual(w, n) {
 		w.detail = tv.linksText(root, n)
 	}
 	return w
@@ -108,13 +117,13 @@ func (tv *twinViewer) rootOf(node uint64, n *treeNode) uint64 {
 	return node
 }
 
-// nodesAreAlike reports whether a tree has several nodes, and all read the same. Excused numbers count: the priorities
-// of a treap explain its shape even if all of its keys are equal.
-func (tv *twinViewer) nodesAreAlike(tree view, n *treeNode) bool {
+// allNodesEqual reports whether a tree has several nodes, and all have the same text. The omitted numbers count: the
+// priorities of a treap explain its shape even if all of its keys are equal.
+func (tv *twinViewer) allNodesEqual(tree view, n *treeNode) bool {
 	first, nodes := "", 0
 	for _, node := range tree.each {
 		text := tv.format.matchText(node, tieLimits)
-		for _, f := range n.excused {
+		for _, f := range n.omittedNumbers {
 			text += " " + tv.scalars.scalar(value{tv.types.typeAt(f.typeAt), node.at + f.offset})
 		}
 

@@ -6,17 +6,21 @@ import (
 	"slices"
 )
 
-// Where a B-tree splits its nodes follows from the order of insertion. An ordinary tree may have the same type of node,
-// so two trees are compared by their items only if both keep the rules of a B-tree in every node.
-// An ordinary tree that happens to keep them errs towards a warning, and a B+ tree, whose separators count as items,
-// towards a violation.
+// Two B-trees with the same items may split their nodes at different places, depending on the order of insertion. This
+// file compares the B-trees of twins by their items in order.
+//
+// An ordinary tree may have the same type of node, so both trees must keep the rules of a B-tree in every node. If an
+// ordinary tree happens to keep them, a difference in its shape causes only a warning. The separators of a B+ tree
+// count as items, which may cause a false violation.
 
 // bTreeNode has the fields of a type that may be the node of a B-tree.
 type bTreeNode struct {
-	// children is a slice of pointers to nodes, or a pointer to one. items are the other slices.
+	// children is the field with the child nodes: a slice of pointers to nodes, or a pointer to such a slice.
 	children structField
-	items    []structField
-	others   []structField
+	// items has the other fields that are slices, such as keys and values.
+	items []structField
+	// others has the remaining fields, such as a count or a pointer to the parent.
+	others []structField
 }
 
 // bTreeFields returns the description of t, or nil if it cannot be the node of a B-tree.
@@ -38,7 +42,7 @@ func (sc *shapeClassifier) bTreeFields(t *goType, own bool) *bTreeNode {
 			lists++
 		case sc.isLocal(t, f.name) || sc.types.isTagged(t, i):
 		case !own && f.name == "isoid", t.pkg == "github.com/tidwall/btree" && f.name == "cow":
-			// That library notes which copy of a tree may change a node.
+			// In tidwall/btree, these fields say which copy-on-write clone of a tree owns the node.
 		case field.kind == reflect.Slice:
 			n.items = append(n.items, f)
 		default:
@@ -51,21 +55,22 @@ func (sc *shapeClassifier) bTreeFields(t *goType, own bool) *bTreeNode {
 	return &n
 }
 
-// bTree is a tree that is being read.
+// bTree reads one B-tree, and checks its rules on the way.
 type bTree struct {
 	mem   *reader
 	types *typeReader
 	*bTreeNode
 	root value
-	// leafDepth is that of all leaves. The root has the depth 1.
+	// leafDepth is the depth of the first leaf, which all leaves must have. The root has the depth 1.
 	leafDepth int
-	// items has, for each field of items, the values in order.
+	// items has, for each field in bTreeNode.items, its values from all nodes in order.
 	items [][]value
-	// others has, for each other field, the formulas that have held in all nodes.
+	// others has, for each field in bTreeNode.others, the formulas (derived.go) that have held in all nodes so far.
 	others []formulas
 }
 
-// asInRoot are the formulas that make a field follow from its value in the root.
+// asInRoot has the first two formulas of bTree.read: the field equals the root's, or points to the parent. They explain
+// a field in the other nodes, but not its value in the root, which must still be compared.
 const asInRoot formulas = 0b11
 
 // readBTree returns the tree below a node, or nil if it is no B-tree.
@@ -79,7 +84,8 @@ func (tv *twinViewer) readBTree(root value) *bTree {
 	return t
 }
 
-// read adds the items below a node, and returns their number.
+// read appends the items of the subtree at node to t.items, and returns their number. ok is false if the subtree breaks
+// a rule of B-trees.
 func (t *bTree) read(node, parent uint64, depth int) (total uint64, ok bool) {
 	if node == 0 || depth > maxTreeDepth {
 		return 0, false
@@ -99,12 +105,14 @@ func (t *bTree) read(node, parent uint64, depth int) (total uint64, ok bool) {
 		t.leafDepth = depth
 	}
 
+	// In a B-tree, all leaves have one depth, and an inner node has one more child than items.
 	isLeaf, isInner := children == 0 && depth == t.leafDepth, n > 0 && children == n+1
 	uneven := slices.ContainsFunc(fields, func(f structField) bool { return length(node+f.offset) != n })
 	if uneven || !isLeaf && !isInner {
 		return 0, false
 	}
 
+	// Children and items alternate, so this appends the items in order.
 	total = n
 	for i := uint64(0); i <= n; i++ {
 		t.mem.spend(pageSteps)
@@ -121,6 +129,8 @@ func (t *bTree) read(node, parent uint64, depth int) (total uint64, ok bool) {
 		}
 	}
 
+	// Each other field must follow from the structure, or skipping it would hide data. It may equal the root's field,
+	// point to the parent, count the items of the node or of the subtree, or say whether the node is a leaf.
 	for i, f := range t.bTreeNode.others {
 		v := value{t.types.typeAt(f.typeAt), node + f.offset}
 		is := func(x uint64) bool { return isNumber(v.t) && t.mem.integer(v) == int64(x) }
@@ -132,8 +142,8 @@ func (t *bTree) read(node, parent uint64, depth int) (total uint64, ok bool) {
 	return total, !slices.Contains(t.others, 0)
 }
 
-// rest returns the root's fields other than its items and children.
-func (t *bTree) rest() view {
+// rootFields returns the view of the root's fields other than its items and children.
+func (t *bTree) rootFields() view {
 	w := view{form: recordForm, derived: map[string]formulas{}}
 	for i, f := range t.bTreeNode.others {
 		w.fields = append(w.fields, namedValue{f.name, value{t.types.typeAt(f.typeAt), t.root.at + f.offset}})
@@ -142,6 +152,7 @@ func (t *bTree) rest() view {
 	return w
 }
 
+// listOf returns the view of a list with the given elements.
 func listOf(values []value) view {
 	return view{form: listForm, each: func(yield func(_, elem value) bool) {
 		for _, v := range values {
@@ -169,7 +180,7 @@ func (c *comparison) compareBTrees(before, after view) bool {
 		}
 	}
 
-	c.compareRecords(a.rest(), b.rest())
+	c.compareRecords(a.rootFields(), b.rootFields())
 	for i, f := range a.bTreeNode.items {
 		c.path = append(c.path, pathStep{name: f.name})
 		c.compareLists(listOf(a.items[i]), listOf(b.items[i]))

@@ -11,12 +11,15 @@ import (
 
 // Change is a difference between two states. A value that was added has no Before, and one that was removed no After.
 type Change struct {
-	Path   string `json:"path"`
+	// Path names the value, for example users["ann"].Age. It is "" for the whole state.
+	Path string `json:"path"`
+	// Before is the value in the first state, on one line.
 	Before string `json:"a,omitempty"`
-	After  string `json:"b,omitempty"`
+	// After is the value in the second state, on one line.
+	After string `json:"b,omitempty"`
 	// Declared is set by CompareUpgrade if the program has declared the loss.
 	Declared Declaration `json:"declared,omitempty"`
-	// Field is Path without its keys and indices, and so holds no data.
+	// Field is Path without its keys and indices, for example users[…].Age, and so holds no data.
 	Field string `json:"-"`
 }
 
@@ -32,20 +35,23 @@ func (c Change) String() string {
 	return path + ": " + c.Before + " → " + c.After
 }
 
-// Changes are the differences between two states. They are equal only if there are none, and all was compared.
+// Changes are the differences between two states. The states are equal only if there are no changes, and NotCompared is
+// empty.
 type Changes struct {
 	List []Change `json:"changes"`
-	// More counts the changes beyond Options.Values, and MoreDeclared the declared ones, which have their own limit.
-	More         uint64 `json:"more,omitempty"`
+	// More counts the undeclared changes that did not fit into List, which Options.Values bounds.
+	More uint64 `json:"more,omitempty"`
+	// MoreDeclared is like More for the declared changes, which have a limit of their own.
 	MoreDeclared uint64 `json:"more_declared,omitempty"`
 	// Incomplete says why the comparison has skipped a part of the states, or is "".
 	Incomplete string `json:"incomplete,omitempty"`
-	// Opaque lists fields that hold what cannot be read from outside, such as the target of an unsafe.Pointer.
+	// Opaque lists the fields with contents that cannot be read from outside, such as the target of an unsafe.Pointer.
 	Opaque []string `json:"opaque,omitempty"`
 	// Steps is the work in both states, in the unit of Options.Steps.
 	Steps int64 `json:"-"`
 
-	tallies map[groupKey]tally // for Options.ByField
+	// tallies counts the changes of each Group, if Options.ByField is set.
+	tallies map[groupKey]tally
 }
 
 // NotCompared returns the reasons why the states may differ in more than the changes.
@@ -78,6 +84,7 @@ func textOfPath(path []pathStep) string {
 	return text
 }
 
+// fieldText returns the current path as Change.Field has it.
 func (c *comparison) fieldText() string {
 	if c.a.options.ByField {
 		return fieldOfPath(withoutRecursion(c.path))
@@ -85,7 +92,7 @@ func (c *comparison) fieldText() string {
 	return fieldOfPath(c.path)
 }
 
-// fieldOfPath returns a path without its keys and indices. A field that leads to itself appears once.
+// fieldOfPath returns a path without its keys and indices. A repeated field appears once: next.next.ID becomes next.ID.
 func fieldOfPath(path []pathStep) string {
 	text, last := path[0].name, ""
 	for _, p := range path[1:min(len(path), 2*shownSteps)] {
@@ -99,24 +106,28 @@ func fieldOfPath(path []pathStep) string {
 	return text
 }
 
-// report records a change at the current path. One of the views may be nil.
+// report records a change at the current path. One of the views is nil if that state lacks the value.
 func (c *comparison) report(before, after *view) {
+	// Within a metric, compareMetrics reports one change for all differences.
 	if c.scope.differs != nil {
 		*c.scope.differs = true
 		return
 	}
-	if c.scope.guessed {
-		c.skip("is in one of several entries that read alike")
+
+	// If the two entries may not correspond, their difference proves nothing.
+	if c.scope.ambiguous {
+		c.markIncomplete("is in one of several entries that read alike")
 		return
 	}
 
-	if c.isSkipped() || c.isExcused() || c.takeLatent(before, after) {
+	if c.isSkipped() || c.isExcused() || c.recordIfLatent(before, after) {
 		return
 	}
 	if c.twins != nil {
 		c.noteTwinChange(before, after)
 	}
 
+	// Every change is counted, but only the first are listed. Declared changes must not crowd out undeclared ones.
 	c.found++
 	listed, more := &c.listed[0], &c.changes.More
 	if c.scope.declared != "" {
@@ -136,7 +147,7 @@ func (c *comparison) report(before, after *view) {
 
 // change returns the change at the current path. One of the views may be nil.
 func (c *comparison) change(before, after *view) Change {
-	// A constant may have another value in the other version.
+	// Equal familiar texts would hide the change, as for a constant that has another value in the other version.
 	if before != nil && after != nil && before.familiar == after.familiar {
 		before.familiar, after.familiar = "", ""
 	}
@@ -164,20 +175,21 @@ func (c *comparison) limitsFor(before, after *view) inlineLimits {
 	return limits
 }
 
-// isGivenUp reports whether the program has declared that the current value is not kept at all.
-func (s *scope) isGivenUp() bool {
+// isDiscarded reports whether the program has declared that an upgrade does not keep the current value at all.
+func (s *scope) isDiscarded() bool {
 	return s.declared == Tagged || s.declared == Dropped || s.declared == Metric
 }
 
-func (c *comparison) skip(reason string) {
-	if c.changes.Incomplete == "" && !c.scope.isGivenUp() {
+// markIncomplete notes in Changes.Incomplete why the current value was skipped. Only the first reason is kept.
+func (c *comparison) markIncomplete(reason string) {
+	if c.changes.Incomplete == "" && !c.scope.isDiscarded() {
 		c.changes.Incomplete = nameOf(textOfPath(c.path)) + " " + reason
 	}
 }
 
-// leaveOut notes that a part of the current value cannot be compared.
-func (c *comparison) leaveOut(part string) {
-	if !c.scope.isGivenUp() {
+// markOpaque notes in Changes.Opaque that a part of the current value cannot be compared.
+func (c *comparison) markOpaque(part string) {
+	if !c.scope.isDiscarded() {
 		c.changes.addOpaque(c.fieldText(), part)
 	}
 }

@@ -5,22 +5,26 @@ import (
 	"slices"
 )
 
-// The variables of a closure have no types, so a difference in them cannot be told from a moved object, and is never
-// reported. But the usual closure can be shown to be the same: each of its words is a constant, another function, or a
-// pointer to an object that the comparison has reached by fields. Any other closure is named as not compared.
+// This file compares the variables that two closures have captured. Those variables have no type descriptors, so a
+// different word may be a changed number or a pointer to a moved object. A difference is therefore never reported as a
+// change.
+//
+// But the usual closure can be proved equal: each of its words is a constant, another function, or a pointer to an
+// object that the comparison has paired through ordinary fields. Any other closure is listed in Changes.Opaque.
 
 const capturedVariables = "the variables that its function has captured"
 
 // maxClosureDepth bounds the closures within a closure.
 const maxClosureDepth = 8
 
-// capture is a pointer that a closure holds in each state.
+// capture is a pointer that a closure has captured: its address in the first state, and in the second.
 type capture [2]uint32
 
 // compareClosures compares the variables of two closures of one function. It leaves the pointers among them to
 // compareCaptures, since their objects may come later.
 func (c *comparison) compareClosures(before, after uint64) {
-	if c.scope.isGivenUp() || c.paths != nil {
+	// A repeated pass (compareSharing) only looks for paths.
+	if c.scope.isDiscarded() || c.paths != nil {
 		return
 	}
 
@@ -28,7 +32,7 @@ func (c *comparison) compareClosures(before, after uint64) {
 	same := false
 	_ = catchUnreadable(func() { same = c.sameClosures(before, after, 0, &pointers) })
 	if !same {
-		c.leaveOut(capturedVariables)
+		c.markOpaque(capturedVariables)
 		return
 	}
 	for _, p := range pointers {
@@ -38,20 +42,25 @@ func (c *comparison) compareClosures(before, after uint64) {
 	}
 }
 
-// sameClosures reports whether two closures are the same, provided that the pointers which it adds correspond.
+// sameClosures reports whether two closures are equal, provided that the pointers which it appends to pointers lead to
+// corresponding objects.
 func (c *comparison) sameClosures(before, after uint64, depth int, pointers *[]capture) bool {
 	// Functions of two packages, or two instances of a generic one, can have one name.
 	if c.a.program.hash == c.b.program.hash && c.a.mem.word(before) != c.b.mem.word(after) {
 		return false
 	}
+
+	// A function value outside the heap has captured nothing.
 	if before < c.a.sections.staticEnd && after < c.b.sections.staticEnd {
 		return true
 	}
+
 	size := c.a.runtime.objectSize(before)
 	if size == 0 || size != c.b.runtime.objectSize(after) || depth > maxClosureDepth {
 		return false
 	}
 
+	// The first word is the code's address, and the captured variables follow.
 	for offset := uint64(wordSize); offset < size; offset += wordSize {
 		x, y := c.a.mem.word(before+offset), c.b.mem.word(after+offset)
 		nameX, nameY := c.a.runtime.functionAt(x), c.b.runtime.functionAt(y)
@@ -72,7 +81,8 @@ func (c *comparison) sameClosures(before, after uint64, depth int, pointers *[]c
 	return true
 }
 
-// compareCaptures names the closures with pointers to objects that the comparison has not paired.
+// compareCaptures lists in Changes.Opaque the closures that point to objects which the comparison has not paired. It
+// runs after all values were compared.
 func (c *comparison) compareCaptures() {
 	for i := 0; i < len(c.pairings) && len(c.captures) > 0; i++ {
 		delete(c.captures, c.pairings[i].at)

@@ -17,68 +17,96 @@ const (
 	progressInterval = 10_000
 )
 
-// comparison is a running Compare.
+// comparison is one pass over two states, which walks both in step from their roots. Compare, CompareUpgrade and
+// CompareTwins all use it.
 type comparison struct {
-	a, b    *State
+	// a is the first state, or the state before. b is the second, or the state after.
+	a, b *State
+	// upgrade is set in CompareUpgrade.
 	upgrade bool
-	twins   *twinRules // nil except for CompareTwins
+	// twins is nil except in a comparison of twins.
+	twins *twinRules
+	// changes is the result.
 	changes Changes
-	// shortcut is on only in Compare.
+	// shortcut skips identical values. It is on only in Compare.
 	shortcut shortcut
-	// found counts all changes, and listed those in the list: first the undeclared, then the declared.
-	found  uint64
+	// found counts all changes, listed or not.
+	found uint64
+	// listed counts the changes in changes.List: the undeclared at index 0, and the declared at index 1.
 	listed [2]int
 	// visited counts the values, for Options.Progress.
 	visited uint64
 
-	// path has the steps to the values that are being compared, and scope says how they count.
-	path  []pathStep
+	// path has the steps from the root to the values that are being compared.
+	path []pathStep
+	// scope has the settings that apply to those values.
 	scope scope
-	// compared has the pairs of shared objects that were entered. A change in one is reported at the first path only.
+	// compared has the pairs of shared objects that were entered. A change in such an object is reported at its first
+	// path only, and cycles end.
 	compared map[visit]bool
-	hooks    uint32 // the number of values with hooks that were entered
-	// visits has the keys of compared in order, and latentChanges counts those that were latent. Both are for compareOrders.
-	visits        []visit
+	// hooks counts the values with a hook (a marshaler that an upgrade uses) that were entered.
+	hooks uint32
+	// visits has the keys of compared in their order, so that compareOrders can undo the newest.
+	visits []visit
+	// latentChanges counts the latent differences, for compareOrders.
 	latentChanges uint64
-	// captures has the pointers in closures, each with the field of the first.
+	// captures maps each pointer that a closure has captured to the field of the first such closure.
 	captures map[capture]string
 
-	// pairings is for sharing.go, and paired is the number of the last. If paths is set, it receives the paths of the
-	// pairings whose numbers it has.
+	// pairings has the objects of a and b that were found to correspond (sharing.go).
 	pairings []pairing
-	paired   uint32
-	paths    map[uint32]place
+	// paired is the number of the newest pairing.
+	paired uint32
+	// paths is nil except in the repeated pass of compareSharing. Its keys are then the numbers of the pairings whose
+	// paths that pass must fill in.
+	paths map[uint32]pathTexts
 }
 
-// scope is what holds for a value and all below it.
+// scope has the settings that apply to a value and to all values inside it. A function that changes the scope on its
+// way down restores it afterwards.
 type scope struct {
+	// declared says why an upgrade may lose the value, or is "".
 	declared Declaration
-	hook     uint32 // as in pairing
-	// unpaired is set if sharing says nothing. guessed is set if the values may not correspond.
-	unpaired, guessed bool
-	accepted          bool       // as in pairing
-	container         *container // for twins, or nil
-	exposure          exposure   // in a reply
-	inDatabase        bool
-	databaseDepth     int // the length of the path to that database
-	// differs, unless it is nil, is set in the place of reporting a change.
+	// hook is the number of the enclosing value with a hook, counted from 1, or 0 if there is none.
+	hook uint32
+	// ignoresSharing is set if no pairings are recorded, since a difference in sharing would mean nothing.
+	ignoresSharing bool
+	// ambiguous is set inside map entries that may not correspond, since several entries have the same text.
+	ambiguous bool
+	// accepted is set if a //lockstep:drop names the enclosing hook.
+	accepted bool
+	// container is the outermost enclosing container with a layout (guess.go), or nil. Only twins have one.
+	container *container
+	// exposure says whether clients may see the value, if it is a part of a reply.
+	exposure exposure
+	// inDatabase is set inside a database of go-memdb.
+	inDatabase bool
+	// databaseDepth is the length of the path to that database.
+	databaseDepth int
+	// differs is nil except inside a metric. A change then sets *differs, and is not reported.
 	differs *bool
 }
 
-// visit is a pair of objects in a scope. A loss that is declared at one path is not declared at the others.
+// visit is a pair of objects, with the parts of the scope that decide how their changes count. A loss that is declared
+// at one path to an object is not declared at the others, so the pair is compared again there.
 type visit struct {
-	before, after      identity
-	declared, unpaired bool
-	exposure           exposure
+	before, after            identity
+	declared, ignoresSharing bool
+	exposure                 exposure
 }
 
-// pathStep is a step whose text is made only for a change.
+// pathStep is a field, a map's entry or a list's element on a path. Its text is costly, and is made only for a change.
 type pathStep struct {
-	name   string     // of a field
-	in     *goType    // the struct that has it, or nil
-	format *formatter // of the state that has key
-	key    value      // of an entry
-	index  int        // of an element
+	// name is the name of a field, and "" for an entry or element.
+	name string
+	// in is the struct type that has the field, or nil.
+	in *goType
+	// format is the formatter of the state that holds key. It is nil except for an entry.
+	format *formatter
+	// key is the key of an entry.
+	key value
+	// index is the index of an element.
+	index int
 }
 
 // Compare returns the changes from a to b at or below a path; "" is the whole state. The states may be of different
@@ -86,7 +114,7 @@ type pathStep struct {
 // matched by their contents, so that an insertion is one change. A removed element has its index in a, and all others
 // that in b.
 //
-// If no value differs, the changes are those in sharing.
+// If no value differs, it reports differences in sharing: two paths that lead to one object in only one of the states.
 //
 // Besides the cached pages, it takes 16 bytes for each entry of a map or list, about 50 for each shared object, and 24
 // for each pointer, slice or map.
@@ -96,11 +124,13 @@ func Compare(a, b *State, path string, o Options) (Changes, error) {
 		return Changes{}, err
 	}
 
+	// Equal bytes mean equal values only within one module. If the shortcut has skipped objects whose sharing turns out
+	// to matter, the comparison is repeated once, without skipping those objects.
 	last := &shortcut{a: a, b: b, isOn: a.program.hash == b.program.hash}
 	for {
 		c := newComparison(a, b, false)
 		c.shortcut = last.restarted()
-		if changes, err := c.complete(parsed.labels, o); err != errNeedsPairings { // at the latest the second time
+		if changes, err := c.compareAll(parsed.labels, o); err != errNeedsPairings {
 			return changes, err
 		}
 		last = &c.shortcut
@@ -110,7 +140,7 @@ func Compare(a, b *State, path string, o Options) (Changes, error) {
 // CompareUpgrade is like Compare for the whole states directly before and after an upgrade. It marks the changes that
 // the new version has declared, and always compares sharing.
 func CompareUpgrade(before, after *State, o Options) (Changes, error) {
-	return newComparison(before, after, true).complete(nil, o)
+	return newComparison(before, after, true).compareAll(nil, o)
 }
 
 func newComparison(a, b *State, upgrade bool) *comparison {
@@ -118,8 +148,9 @@ func newComparison(a, b *State, upgrade bool) *comparison {
 		captures: map[capture]string{}}
 }
 
-// complete compares the values and their sharing.
-func (c *comparison) complete(labels []string, o Options) (_ Changes, err error) {
+// compareAll compares the values at the path with the given labels, and then their sharing.
+func (c *comparison) compareAll(labels []string, o Options) (_ Changes, err error) {
+	// compareSharing may run this pass again, with another comparison.
 	pass := func(c *comparison) {
 		for _, s := range []*State{c.a, c.b} {
 			s.begin(o)
@@ -131,7 +162,7 @@ func (c *comparison) complete(labels []string, o Options) (_ Changes, err error)
 		c.a.renames.setPeer(c.b.program)
 		c.b.renames.setPeer(c.a.program)
 		c.a.mem.peerKept, c.b.mem.peerKept = c.b.mem.kept, c.a.mem.kept
-		err = c.run(labels)
+		err = c.compareAt(labels)
 	}
 
 	failed := catchFailure(func() {
@@ -140,10 +171,13 @@ func (c *comparison) complete(labels []string, o Options) (_ Changes, err error)
 		if err == nil && c.lacksPairings() {
 			err = errNeedsPairings
 		}
+
+		// Outside an upgrade, a changed value could appear again as a change in sharing.
 		if err == nil && (c.upgrade || c.found == 0) && !c.twins.ignoresLayout() {
 			c.compareSharing(pass)
 		}
 	})
+
 	c.changes.Steps = 2*cmp.Or(o.Steps, defaultSteps) - max(c.a.mem.steps, 0) - max(c.b.mem.steps, 0)
 	if failed == ErrTooLarge {
 		c.changes.Incomplete = "the states are too large to compare in full"
@@ -152,7 +186,9 @@ func (c *comparison) complete(labels []string, o Options) (_ Changes, err error)
 	return c.changes, cmp.Or(failed, err)
 }
 
-func (c *comparison) run(labels []string) error {
+// compareAt compares the values at the path with the given labels. If only one state has that path, its value is one
+// addition or removal.
+func (c *comparison) compareAt(labels []string) error {
 	before, pathA, errA := c.a.finder.find(c.a.root, labels)
 	after, pathB, errB := c.b.finder.find(c.b.root, labels)
 	isMissing := func(err error) bool { return errors.As(err, new(*PathError)) }
@@ -173,21 +209,22 @@ func (c *comparison) run(labels []string) error {
 	return nil
 }
 
-// compareItems compares the items at one more step. An item that one side lacks has no type.
+// compareItems compares two fields, elements or entries, which lie one step below the current path. An item that its
+// state lacks has a nil type.
 func (c *comparison) compareItems(step pathStep, before, after value) {
 	c.countVisit()
 	depth := len(c.path)
 	c.path = append(c.path, step)
 
-	// A new lock is no news as a field, but it is as an entry or element.
-	isNews := func(w view) bool { return w.form != hiddenForm || step.name == "" }
+	// An added or removed lock is not worth a report if it is a field, but it is if it is an entry or element.
+	isReported := func(w view) bool { return w.form != hiddenForm || step.name == "" }
 	switch {
 	case before.t == nil:
-		if w := c.b.views.view(after); isNews(w) {
+		if w := c.b.views.view(after); isReported(w) {
 			c.report(nil, &w)
 		}
 	case after.t == nil:
-		if w := c.a.views.view(before); isNews(w) {
+		if w := c.a.views.view(before); isReported(w) {
 			c.report(&w, nil)
 		}
 	case !c.shortcut.isIdentical(before, after):
@@ -203,7 +240,9 @@ func (c *comparison) countVisit() {
 	}
 }
 
+// compare compares the two values at the current path, and all values inside them.
 func (c *comparison) compare(before, after view) {
+	// These special cases each settle the whole value.
 	if c.compareRoutes(&before, &after) {
 		return
 	}
@@ -215,15 +254,17 @@ func (c *comparison) compare(before, after view) {
 		return
 	}
 
+	// Values of different forms or dynamic types have no corresponding parts, so they are one change.
 	before, after = emptyIfNil(before, after), emptyIfNil(after, before)
 	otherType := (before.boxed || after.boxed) && before.typeName != after.typeName
-	if before.form != after.form || otherType || before.state != after.state {
+	if before.form != after.form || otherType || before.status != after.status {
 		c.report(&before, &after)
 		return
 	}
 	c.pair(before.pointee, after.pointee)
 
-	// A decimal or an address is one value to its owner. If it reads the same, its fields may still differ.
+	// A user thinks of a decimal or an IP address as one value, so it is one change. If the familiar texts are equal,
+	// the fields may still differ, and are compared below.
 	if before.form == recordForm && before.familiar != "" && after.familiar != "" && before.familiar != after.familiar {
 		c.report(&before, &after)
 		return
@@ -236,7 +277,7 @@ func (c *comparison) compare(before, after view) {
 			return
 		}
 		if strings.HasPrefix(before.text, unreadablePrefix) {
-			c.skip("cannot be read")
+			c.markIncomplete("cannot be read")
 		}
 	case stringForm:
 		if !c.equalStrings(before, after) {
@@ -245,18 +286,21 @@ func (c *comparison) compare(before, after view) {
 		}
 	}
 
+	// The values show no difference so far. They may still differ in parts that their texts omit.
 	c.noteLocalTime(before.zone, after.zone)
 	sameDetail := before.detail == after.detail || c.twins != nil && c.twins.sameZone(before.zone, after.zone)
 	if !sameDetail && before.text == after.text {
-		c.report(&view{text: c.a.format.inlineView(before, changeLimits), state: before.detail},
-			&view{text: c.b.format.inlineView(after, changeLimits), state: after.detail})
+		c.report(&view{text: c.a.format.inlineView(before, changeLimits), status: before.detail},
+			&view{text: c.b.format.inlineView(after, changeLimits), status: after.detail})
 	}
 	if before.closure != 0 && after.closure != 0 {
 		c.compareClosures(before.closure, after.closure)
 	}
 	if part := cmp.Or(before.opaque, after.opaque); part != "" {
-		c.leaveOut(part)
+		c.markOpaque(part)
 	}
+
+	// A value without fields or items ends here.
 	if before.each == nil && before.form != recordForm && before.unshown == nil {
 		if c.scope.hook == 0 || !before.isBytes { // a hook may copy bytes
 			c.pair(before.storage, after.storage)
@@ -264,40 +308,42 @@ func (c *comparison) compare(before, after view) {
 		return
 	}
 
+	// An unreadable part panics from any depth, so the path and the scope are restored here.
 	depth, outer := len(c.path), c.scope
 	if before.isDatabase {
 		c.scope.inDatabase = true
 		c.scope.databaseDepth = depth
 	}
-	if before.encodes && c.scope.exposure == byFields {
-		c.scope.exposure = byMethod
+	if before.hasEncoder && c.scope.exposure == exposedByFields {
+		c.scope.exposure = exposedByMethod
 	}
 	reason := catchUnreadable(func() {
-		c.enterType(before.plain)
+		c.enterType(before.plainType)
 		c.compareHooked(before, after)
 	})
 	c.path, c.scope = c.path[:depth], outer
 	if reason != "" {
-		c.skip("cannot be read: " + string(reason))
+		c.markIncomplete("cannot be read: " + string(reason))
 	}
 }
 
-// compareHooked is compareContents for values that may have a hook. It leaves the scope to its caller.
+// compareHooked is like compareContents, but first checks whether an upgrade saves the values through a hook: a
+// marshaler, whose losses count as declared. The caller must restore the scope.
 func (c *comparison) compareHooked(before, after view) {
-	mayHaveHook := c.upgrade && c.scope.declared == "" && before.plain != nil
-	if !mayHaveHook || !c.a.declared.declarationsOf(before.plain).hook {
+	mayHaveHook := c.upgrade && c.scope.declared == "" && before.plainType != nil
+	if !mayHaveHook || !c.a.declared.declarationsOf(before.plainType).hook {
 		c.compareContents(before, after)
 		return
 	}
 
 	c.hooks++
 	c.scope.declared, c.scope.hook = Hooked, c.hooks
-	c.scope.unpaired = c.scope.unpaired || !c.a.declared.declarationsOf(before.plain).ownHook
-	c.scope.accepted = c.a.declared.declarationsOf(before.plain).accepted
+	c.scope.ignoresSharing = c.scope.ignoresSharing || !c.a.declared.declarationsOf(before.plainType).ownHook
+	c.scope.accepted = c.a.declared.declarationsOf(before.plainType).accepted
 	found, pairings := c.found, len(c.pairings)
 	c.compareContents(before, after)
 
-	// If the hook has built another form, the objects that were paired need not correspond.
+	// If the hook has rebuilt the value in another form, the objects that were paired need not correspond.
 	if c.found > found {
 		c.pairings = c.pairings[:pairings]
 	}
@@ -307,18 +353,22 @@ func (c *comparison) compareHooked(before, after view) {
 func (c *comparison) compareContents(before, after view) {
 	c.pair(before.storage, after.storage)
 	if len(c.path) > maxComparedDepth {
-		c.skip("is nested too deeply")
+		c.markIncomplete("is nested too deeply")
 		return
 	}
+
+	// Each pair of shared objects is compared once for each kind of scope. A visit without declarations reports the
+	// most, so it makes the other visits unnecessary.
 	if before.identity != (identity{}) && after.identity != (identity{}) {
 		strictest := visit{before: before.identity, after: after.identity, exposure: c.scope.exposure}
 		v := strictest
-		v.declared, v.unpaired = c.scope.declared != "", c.scope.unpaired
+		v.declared = c.scope.declared != ""
+		v.ignoresSharing = c.scope.ignoresSharing
 		if c.compared[v] || v != strictest && c.compared[strictest] {
 			return
 		}
 		c.compared[v] = true
-		if c.seeksLatent() {
+		if c.mayBeLatent() {
 			c.visits = append(c.visits, v)
 		}
 	}
@@ -332,29 +382,29 @@ func (c *comparison) compareContents(before, after view) {
 	case listForm:
 		switch {
 		case c.equalFlatLists(before, after):
-		case c.seeksLatent():
+		case c.mayBeLatent():
 			c.compareOrders(before, after)
 		default:
 			c.compareLists(before, after)
 		}
-	case tableForm:
-		c.compareTables(before, after)
+	case mapForm:
+		c.compareMaps(before, after)
 	}
 	if before.unshown != nil && after.unshown != nil {
 		c.compareRecords(view{fields: before.unshown}, view{fields: after.unshown})
 	}
 
-	// A program can tell nil from empty.
+	// A program can tell a nil slice or map from an empty one, although emptyIfNil has given both the same form.
 	if before.text != after.text && c.found == found && !c.twins.ignoresLayout() {
 		c.report(nilOr(before), nilOr(after))
 	}
 }
 
-// emptyIfNil returns a nil slice or map as an empty one, if the other side has a list or table. Its first items then
+// emptyIfNil returns a nil slice or map as an empty one, if the other side has a list or map. Its first items then
 // appear as additions, like all later ones.
 func emptyIfNil(w, other view) view {
 	isNil := w.form == leafForm && w.text == "nil"
-	if isNil && (other.form == listForm || other.form == tableForm) {
+	if isNil && (other.form == listForm || other.form == mapForm) {
 		w.form, w.each = other.form, func(func(key, elem value) bool) {}
 	}
 	return w
@@ -371,11 +421,12 @@ func nilOr(w view) *view {
 // equalFlatLists reports whether two lists have one type and the same bytes. That saves reading a large array by its
 // elements.
 func (c *comparison) equalFlatLists(before, after view) bool {
-	sameType := before.flat != nil && after.flat != nil && before.flat.at == after.flat.at &&
+	sameType := before.flatElem != nil && after.flatElem != nil && before.flatElem.at == after.flatElem.at &&
 		c.a.program.hash == c.b.program.hash
 	return sameType && c.equalStrings(before, after)
 }
 
+// equalStrings reports whether two views have the same bytes at their data. It reads a page's worth at a time.
 func (c *comparison) equalStrings(before, after view) bool {
 	if before.length != after.length {
 		return false
@@ -389,7 +440,10 @@ func (c *comparison) equalStrings(before, after view) bool {
 	return true
 }
 
+// compareRecords compares two structs field by field. Fields are paired by name, since the two versions of a program
+// may have added, removed, moved or renamed some.
 func (c *comparison) compareRecords(before, after view) {
+	// A field usually has the same position on both sides, which saves the search.
 	fieldOf := func(w view, likely int, name string) value {
 		if likely < len(w.fields) && w.fields[likely].name == name {
 			return w.fields[likely].value
@@ -402,18 +456,21 @@ func (c *comparison) compareRecords(before, after view) {
 	}
 
 	compareField := func(oldName, name string, old, now value) {
+		// A number that follows from its container by the same formula in both twins is layout (derived.go).
 		if before.derived[name]&after.derived[name] != 0 {
 			return
 		}
+
 		outer := c.scope
 		if d := cmp.Or(c.b.declared.declarationOf(after, name), c.a.declared.declarationOf(before, oldName)); d != "" {
-			c.scope.declared, c.scope.unpaired = d, true
+			c.scope.declared, c.scope.ignoresSharing = d, true
 		}
-		if c.twins.comparesReplies() && c.scope.exposure == byFields && c.a.shapes.withholds(before.plain, name) {
-			c.scope.exposure = withheld
+		if c.twins.comparesReplies() && c.scope.exposure == exposedByFields &&
+			c.a.shapes.encoderOmits(before.plainType, name) {
+			c.scope.exposure = notExposed
 		}
-		c.enterField(before.plain, name)
-		c.compareItems(pathStep{name: name, in: before.plain}, old, now)
+		c.enterField(before.plainType, name)
+		c.compareItems(pathStep{name: name, in: before.plainType}, old, now)
 		c.scope = outer
 	}
 
@@ -426,6 +483,8 @@ func (c *comparison) compareRecords(before, after view) {
 		}
 		compareField(f.name, name, f.value, fieldOf(after, i, name))
 	}
+
+	// The remaining fields of after are new.
 	for i, f := range after.fields {
 		if fieldOf(before, i, f.name).t == nil && !slices.Contains(paired, f.name) {
 			compareField(f.name, f.name, value{}, f.value)

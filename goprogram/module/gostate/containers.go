@@ -12,7 +12,7 @@ type containerReader struct {
 	types *typeReader
 }
 
-// The words of a maps.Map, and of a maps.table.
+// The offsets of fields in a maps.Map and in a maps.table of internal/runtime/maps, in bytes.
 const (
 	mapCount, mapDirectory, mapDirectoryLength = 0, 2 * wordSize, 3 * wordSize
 	tableGroups, tableGroupMask                = 2 * wordSize, 3 * wordSize
@@ -22,7 +22,8 @@ const (
 // the slot is empty or deleted.
 const groupSlots = 8
 
-// mapView returns the view of a map.
+// mapView returns the view of a map. Go's maps are Swiss tables: a directory of tables, each an array of groups of
+// slots.
 func (r *containerReader) mapView(v value) view {
 	header := r.mem.word(v.at)
 	if header == 0 {
@@ -30,11 +31,11 @@ func (r *containerReader) mapView(v value) view {
 	}
 
 	// The type of a group says where its slots are. A slot holds a large key or element by a pointer.
-	keyType, elemType := r.types.typeAt(r.types.part(v.t, 0)), r.types.typeAt(r.types.part(v.t, 1))
-	group := r.types.typeAt(r.types.part(v.t, 2))
+	keyType, elemType := r.types.typeAt(r.types.kindWord(v.t, 0)), r.types.typeAt(r.types.kindWord(v.t, 1))
+	group := r.types.typeAt(r.types.kindWord(v.t, 2))
 	slots := r.types.mustField(value{group, 0}, "slots", reflect.Array)
 	slot := r.types.elem(slots.t)
-	if len(slot.fields) != 2 || r.types.part(slots.t, 2) != groupSlots {
+	if len(slot.fields) != 2 || r.types.kindWord(slots.t, 2) != groupSlots {
 		fail("%s is not a Swiss map", v.t.name)
 	}
 	inSlot := func(at uint64, field int, t *goType) value {
@@ -60,11 +61,13 @@ func (r *containerReader) mapView(v value) view {
 				}
 			}
 		}
+
+		// Another count means that the memory is corrupt or misread, and the entries may be wrong.
 		if count := r.mem.word(header + mapCount); found != count {
 			fail("the map counts %d entries, but has %d", count, found)
 		}
 	}
-	return view{form: tableForm, identity: identity{uint32(header), uint32(v.t.at)}, each: each,
+	return view{form: mapForm, identity: identity{uint32(header), uint32(v.t.at)}, each: each,
 		storage: extentOf(v.t, header, 1)}
 }
 
@@ -100,8 +103,8 @@ func (r *containerReader) groups(header, groupSize uint64) func(yield func(uint6
 	}
 }
 
-// channel returns the view of a channel: the elements in its buffer.
-func (r *containerReader) channel(v value) view {
+// channelView returns the view of a channel: the elements in its buffer.
+func (r *containerReader) channelView(v value) view {
 	const count, capacity, buffer, closed, elemType, next = 0, 8, 16, 28, 40, 56 // offsets in a runtime.hchan
 	c := r.mem.word(v.at)
 	if c == 0 {
@@ -114,9 +117,10 @@ func (r *containerReader) channel(v value) view {
 		fail("no channel at %#x", c)
 	}
 
+	// The buffer is a ring, whose oldest element has the index first.
 	var w view
 	if elem.size == 0 {
-		w = r.elements(elem, data, n)
+		w = r.elementsView(elem, data, n)
 	} else {
 		r.mem.check(data, size, elem.size)
 		w = view{form: listForm, identity: identity{uint32(c), uint32(v.t.at)}}
@@ -132,7 +136,7 @@ func (r *containerReader) channel(v value) view {
 	w.storage = extentOf(v.t, c, 1)
 	w.detail = "capacity " + strconv.FormatUint(size, 10)
 	if r.mem.uint(c+closed, 4) != 0 {
-		w.state = "closed"
+		w.status = "closed"
 	}
 	return w
 }
@@ -140,16 +144,16 @@ func (r *containerReader) channel(v value) view {
 // maxTreeDepth bounds the trees in containers. A cycle would exceed it.
 const maxTreeDepth = 64
 
-// syncMap returns the view of a sync.Map, whose field m is a trie of hashes.
-func (r *containerReader) syncMap(trie value) view {
-	// No descriptor leads to the type of an entry. Its keys and values are of type any.
+// syncMapView returns the view of a sync.Map, whose field m is a trie of hashes.
+func (r *containerReader) syncMapView(trie value) view {
+	// No descriptor leads to the type of an entry, so these are its offsets. Its keys and values are of type any.
 	const isEntry, overflow, key, elem = 0, 8, 16, 32
 	root, _ := r.types.unwrapAtomic(r.types.mustField(trie, "root", reflect.Struct))
 	if root.t == nil {
 		fail("%s is not a trie", trie.t.name)
 	}
 	children := r.types.mustField(value{root.t, 0}, "children", reflect.Array)
-	width := r.types.part(children.t, 2)
+	width := r.types.kindWord(children.t, 2)
 
 	var walk func(node uint64, depth int, yield func(key, elem value) bool) bool
 	walk = func(node uint64, depth int, yield func(key, elem value) bool) bool {
@@ -172,11 +176,11 @@ func (r *containerReader) syncMap(trie value) view {
 		}
 		return true
 	}
-	return view{form: tableForm, each: func(yield func(key, elem value) bool) { walk(root.at, 0, yield) }}
+	return view{form: mapForm, each: func(yield func(key, elem value) bool) { walk(root.at, 0, yield) }}
 }
 
-// linkedList returns the view of a container/list.List, which is a ring through its field root.
-func (r *containerReader) linkedList(list value) view {
+// linkedListView returns the view of a container/list.List, which is a ring through its field root.
+func (r *containerReader) linkedListView(list value) view {
 	root := r.types.mustField(list, "root", reflect.Struct)
 	length := r.mem.word(r.types.mustField(list, "len", reflect.Int).at)
 	r.mem.check(0, length, root.t.size)
@@ -194,9 +198,9 @@ func (r *containerReader) linkedList(list value) view {
 	}}
 }
 
-// btree returns the view of a tree of github.com/google/btree: its items in order. Its nodes would make each insertion
-// look like many changes.
-func (r *containerReader) btree(root value) view {
+// googleBTreeView returns the view of a tree of github.com/google/btree: its items in order. Its nodes would make each
+// insertion look like many changes.
+func (r *containerReader) googleBTreeView(root value) view {
 	type yielder = func(_, elem value) bool
 	parts := func(node value, name string) (first value, n uint64) {
 		slice := r.types.mustField(node, name, reflect.Slice)
@@ -229,26 +233,27 @@ func (r *containerReader) btree(root value) view {
 	return view{form: listForm, each: func(yield yielder) { walk(r.types.pointee(root), 0, yield) }}
 }
 
-func (r *containerReader) slice(v value) view {
+// sliceView returns the view of a slice's elements, up to its length.
+func (r *containerReader) sliceView(v value) view {
 	data := r.mem.word(v.at)
 	if data == 0 {
 		return leaf("nil")
 	}
 	elem, length := r.types.elem(v.t), r.mem.word(v.at+wordSize)
-	w := r.elements(elem, data, length)
+	w := r.elementsView(elem, data, length)
 	w.storage = extentOf(v.t, data, length*elem.size)
 	return w
 }
 
-// elements returns the view of n consecutive values.
-func (r *containerReader) elements(elem *goType, data, n uint64) view {
+// elementsView returns the view of n consecutive values.
+func (r *containerReader) elementsView(elem *goType, data, n uint64) view {
 	r.mem.check(data, n, elem.size)
 	switch {
 	case elem.name == "uint8":
 		w := r.stringView(data, n)
 		w.isBytes = true
 		return w
-	case elem.size == 0 && n > 0: // there can be any number of them
+	case elem.size == 0 && n > 0: // they take no memory, so their number has no bound
 		return leaf("[" + strconv.FormatUint(n, 10) + " empty values]")
 	}
 
@@ -260,7 +265,7 @@ func (r *containerReader) elements(elem *goType, data, n uint64) view {
 		}
 	}}
 	if !elem.pointers {
-		w.flat, w.data, w.length = elem, data, n*elem.size
+		w.flatElem, w.data, w.length = elem, data, n*elem.size
 	}
 	return w
 }
@@ -270,8 +275,8 @@ func (r *containerReader) stringView(data, length uint64) view {
 	return view{form: stringForm, data: data, length: length}
 }
 
-// unread returns the view of a buffer's bytes from an offset on.
-func (r *containerReader) unread(buffer value, offset uint64) view {
+// bufferView returns the view of the bytes of a slice from an offset on, as a string.
+func (r *containerReader) bufferView(buffer value, offset uint64) view {
 	data, length := r.mem.word(buffer.at), r.mem.word(buffer.at+wordSize)
 	if offset > length {
 		fail("the buffer's offset is beyond its end")

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// This file finds the losses that a program declares for its upgrades. It follows the manual, and shares no code with
-// the package that saves a state.
+// This file finds the losses that a program declares for its upgrades, by tags, directives and marshalers. It follows
+// the manual, and shares no code with the package that saves a state.
 
 // Declaration says why an upgrade need not keep a value.
 type Declaration string
@@ -45,18 +45,23 @@ func (r *declarationReader) beginUpgrade(from, to *Program) {
 	r.cache = map[*goType]*typeDeclarations{}
 }
 
-// typeDeclarations is what a type declares.
+// typeDeclarations has the losses that are declared for the values of one type.
 type typeDeclarations struct {
+	// fields has the declaration of each field that is tagged or dropped, by name.
 	fields map[string]Declaration
-	// hook is set for a type whose marshaler may lose data. ownHook is set if that is the user's. Only then does
-	// sharing count: a library's hook may split objects, as decimals share digits that never change.
-	hook, ownHook bool
+	// hook is set if an upgrade saves the type through a marshaler, which may lose data.
+	hook bool
+	// ownHook is set if the marshaler is the user's. Only then is sharing compared: a library's hook may split shared
+	// objects, such as the digits of decimals, which never change.
+	ownHook bool
 	// accepted is set if a //lockstep:drop names the marshaler.
 	accepted bool
-	metric   bool
+	// metric is set if the type is a library's metric.
+	metric bool
 }
 
-// marshalerPairs are in the order in which an upgrade prefers them.
+// marshalerPairs has the names of each kind of marshaler and unmarshaler, in the order in which an upgrade prefers
+// them.
 var marshalerPairs = [][2]string{{"MarshalBinary", "UnmarshalBinary"}, {"GobEncode", "GobDecode"},
 	{"MarshalText", "UnmarshalText"}}
 
@@ -67,14 +72,15 @@ func (r *declarationReader) isOwn(t *goType) bool {
 		return slices.Contains(r.program.own, path)
 	}
 
-	// A module of release 0.5.0 does not list them. Its own package is its last, and may have moved since.
+	// A module of release 0.5.0 does not list the user's packages, so the new version's list counts. So does the old
+	// module's last package, which is the built one, and may have moved since.
 	packages := r.program.packages
 	return slices.Contains(r.upgradeTo.own, path) || len(packages) > 0 && path == packages[len(packages)-1]
 }
 
-// declarationsOf returns what t declares. The directives are those of the new version.
+// declarationsOf returns the losses that are declared for t. The directives come from the new version.
 func (r *declarationReader) declarationsOf(t *goType) *typeDeclarations {
-	if t.at == 0 { // a stand-in
+	if t.at == 0 { // a synthetic type, which has no descriptor
 		return &typeDeclarations{}
 	}
 	if d := r.cache[t]; d != nil {
@@ -90,7 +96,8 @@ func (r *declarationReader) declarationsOf(t *goType) *typeDeclarations {
 		}
 	}
 
-	// MarshalText is mostly meant for messages, so the user's own is no licence to lose data.
+	// MarshalText is mostly meant for messages, so the user's own MarshalText may lose data only if a directive names
+	// it.
 	own := r.isOwn(t)
 	for _, pair := range marshalerPairs {
 		if r.types.declaresPair(t, pair[0], pair[1]) {
@@ -105,39 +112,40 @@ func (r *declarationReader) declarationsOf(t *goType) *typeDeclarations {
 	return d
 }
 
-// declarationOf returns what is declared for a field of a record, or "". Outside an upgrade, nothing is.
+// declarationOf returns the declaration of a field of a record, or "". Outside an upgrade it is always "".
 func (r *declarationReader) declarationOf(record view, field string) Declaration {
-	if r.upgradeTo == nil || record.plain == nil {
+	if r.upgradeTo == nil || record.plainType == nil {
 		return ""
 	}
-	return r.declarationsOf(record.plain).fields[field]
+	return r.declarationsOf(record.plainType).fields[field]
 }
 
 // drops reports whether a //lockstep:drop names a field or method of t.
 //
-// The memory has no name for an unnamed struct, so any directive that ends in the field's name counts for it. That errs
-// towards a declared loss.
+// The memory has no name for an unnamed struct, so any directive that ends in the field's name counts for it. An
+// undeclared loss may so pass as declared.
 func (r *declarationReader) drops(t *goType, field string) bool {
 	path := importPath(cmp.Or(r.types.packageOf(t), t.pkg))
 	name, _, _ := strings.Cut(t.name, "[")
 	_, name, _ = strings.Cut(name, ".")
-	unnamed := strings.HasPrefix(t.name, "struct {") // it is called after the field that holds it
+	unnamed := strings.HasPrefix(t.name, "struct {") // a directive names it by the field that holds it
 	return slices.ContainsFunc(r.upgradeTo.droppedFor(r.program, path), func(dropped string) bool {
 		dropped = r.upgradeFrom.withoutValuesMark(dropped)
 		return dropped == name+"."+field || dropped == name+".*" || unnamed && strings.HasSuffix(dropped, "."+field)
 	})
 }
 
-// withoutValuesMark returns TYPE.FIELD for the name that lets the migrations from p's version empty that field, and any
-// other name as it is.
+// withoutValuesMark turns the name "TYPE.FIELD.values@N" into "TYPE.FIELD", if N is p's state version. Such a name lets
+// the migrations from that version empty the field. Any other name is returned as it is.
 func (p *Program) withoutValuesMark(name string) string {
 	return strings.TrimSuffix(name, ".values@"+strconv.Itoa(p.stateVersion))
 }
 
-// droppedFor returns the names of p's //lockstep:drop directives that apply to a package of the version from. path is
-// "" if the package is not known.
+// droppedFor returns the names in p's //lockstep:drop directives that apply to the package at path in the version from.
+// path is "" if the package is not known.
 func (p *Program) droppedFor(from *Program, path string) []string {
-	// Versions may lie in different directories, so a package that is gone may be any that is new.
+	// The two versions may have different import paths. So a package that p no longer has may have become any package
+	// that is new in p.
 	isGone := slices.Contains(from.packages, path) && !slices.Contains(p.packages, path)
 
 	names := slices.Clone(p.dropped)

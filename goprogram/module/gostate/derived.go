@@ -7,14 +7,16 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// In the user's own types a name proves nothing: a priority may be a deadline, and a level a player's. A number there
-// is layout only if it follows from the links around it, by the same formula in both twins.
+// This file decides whether a number in a container's node is layout, which may differ between correct twins, or data.
+// In the user's own types, the field's name does not settle that: a "priority" may be a deadline, and a "level" may be
+// a player's. So the number is recomputed from the container's structure by the usual formulas, such as "1 + the
+// greater height of the children". It is layout only if the same formula gives it in both twins.
 
-// formulas is a set of ways in which a number follows from the structure of its container. The bits have a meaning only
-// for one field.
+// formulas is a bit set of the formulas that give a number's actual value. The function that tries the formulas assigns
+// the bits, so only two sets for the same field can be compared.
 type formulas uint16
 
-// formulasOf returns the set of the formulas that hold.
+// formulasOf returns the set in which bit i is holds[i].
 func formulasOf(holds ...bool) (set formulas) {
 	for i, ok := range holds {
 		if ok {
@@ -24,25 +26,27 @@ func formulasOf(holds ...bool) (set formulas) {
 	return set
 }
 
-// derivation returns the formulas that give the number f in the struct v.
+// derivation returns the formulas that give the value of the field f of the struct v. r is the field's role.
 func (tv *twinViewer) derivation(v value, f namedValue, r role) formulas {
 	switch r {
 	case indexRole:
-		place, inHeap := tv.rules.heapPlaces[heapElement{tv.mem, v.at}]
+		// An index in a heap may count from 0 or from 1.
+		place, inHeap := tv.rules.heapIndices[heapElement{tv.mem, v.at}]
 		n := tv.mem.integer(f.value)
 		return formulasOf(inHeap && n == place, inHeap && n == place+1)
 	case levelRole:
 		return tv.levelFormulas(v, f.value)
 	}
 
-	b := balancing{mem: tv.mem, treeNode: tv.shapes.shapeOf(v.t).elementOf, field: value{f.t, f.at - v.at}}
+	// The role is balanceRole.
+	b := balanceField{mem: tv.mem, treeNode: tv.shapes.shapeOf(v.t).elementOf, field: value{f.t, f.at - v.at}}
 	if library.ColorName.MatchString(f.name) {
 		return formulasOf(b.isColored(v.at, 0), b.isColored(v.at, 1))
 	}
 	return b.formulas(v.at)
 }
 
-// heapElement is the address of an element of a heap.
+// heapElement identifies a heap, or an element of a heap, in one of the two states.
 type heapElement struct {
 	mem *reader
 	at  uint64
@@ -59,7 +63,7 @@ func (tv *twinViewer) noteHeap(heap value) {
 		if elem.t.kind == reflect.Pointer {
 			elem = tv.types.pointee(elem)
 		}
-		tv.rules.heapPlaces[heapElement{tv.mem, elem.at}] = int64(i)
+		tv.rules.heapIndices[heapElement{tv.mem, elem.at}] = int64(i)
 	}
 }
 
@@ -76,19 +80,23 @@ func (tv *twinViewer) heapIndex(elem value) int64 {
 	return 0
 }
 
-// levelFormulas returns the formulas for the level of a skip list or of its node v. It may count from 0 or from 1.
+// levelFormulas returns the formulas that give level, a field of the skip list or node v. The level may be the number
+// of links, or the number of links in use, and may count from 0 or from 1.
 func (tv *twinViewer) levelFormulas(v, level value) formulas {
 	tower, found := tv.towerOf(v, 1)
 	if !found {
 		return 0
 	}
+
+	// used is the number of links up to the highest that leads to a node.
 	links := tv.linksOf(tower)
 	used := len(links)
-	for used > 0 && tv.towerBehind(links[used-1], tower.t, 4) == 0 {
+	for used > 0 && tv.nextTower(links[used-1], tower.t, 4) == 0 {
 		used--
 	}
 
-	// In an array of links, the highest of a node's are nil if no later node is as tall.
+	// If the tower is an array, a node may be taller than its used links: its highest links are nil if no later node is
+	// as tall. So a greater height is accepted if no node along the highest used link is taller than used.
 	n := tv.mem.integer(level)
 	isHeight := func(base int64) bool {
 		height := n + base
@@ -114,7 +122,8 @@ func (tv *twinViewer) levelFormulas(v, level value) formulas {
 	return formulasOf(n == int64(len(links)), n+1 == int64(len(links)), isHeight(0), isHeight(1))
 }
 
-// towerOf returns the tower of a struct, or else that of a struct up to depth fields further, such as a list's head.
+// towerOf returns the tower (skiplist.go) of a struct, or else the tower of a struct up to depth fields further, such
+// as a list's head.
 func (tv *twinViewer) towerOf(v value, depth int) (tower value, found bool) {
 	if v.t.kind == reflect.Pointer {
 		v = tv.types.pointee(v)
@@ -134,23 +143,25 @@ func (tv *twinViewer) towerOf(v value, depth int) (tower value, found bool) {
 	return tower, found
 }
 
-// balancing is a number in the nodes of a binary tree. field has its offset in the place of an address.
-type balancing struct {
+// balanceField is a numeric field in the nodes of a binary tree, which may serve to balance the tree.
+type balanceField struct {
 	mem *reader
 	*treeNode
+	// field has the field's type, and its offset within a node in place of an address.
 	field value
 }
 
-// of returns the number in a node, or absent for nil.
-func (b balancing) of(node uint64, absent int64) int64 {
+// of returns the field's value in a node, or absent for a nil node.
+func (b balanceField) of(node uint64, absent int64) int64 {
 	if node == 0 {
 		return absent
 	}
 	return b.mem.integer(value{b.field.t, node + b.field.at})
 }
 
-// formulas tries a height, the size of a subtree, the level in an AA tree, and the balance in an AVL tree.
-func (b balancing) formulas(node uint64) formulas {
+// formulas returns the formulas that give the field's value in a node. In order, they are: the height counted from 1
+// and from 0, the size of the subtree, the level in an AA tree, and the balance factor of an AVL tree with either sign.
+func (b balanceField) formulas(node uint64) formulas {
 	n, left, right := b.of(node, 0), b.mem.word(node+b.left), b.mem.word(node+b.right)
 	return formulasOf(
 		n == 1+max(b.of(left, 0), b.of(right, 0)),
@@ -161,8 +172,9 @@ func (b balancing) formulas(node uint64) formulas {
 		n == b.height(left, -1)-b.height(right, -1))
 }
 
-// height returns that of an AVL tree in which a node's number has the given sign if its right side is taller.
-func (b balancing) height(node uint64, sign int64) (height int64) {
+// height returns the height of an AVL subtree, by descending its taller sides. A node's field has the given sign if its
+// right side is taller.
+func (b balanceField) height(node uint64, sign int64) (height int64) {
 	for ; b.isInner(node) && height < maxTreeDepth; height++ {
 		if b.of(node, 0)*sign > 0 {
 			node = b.mem.word(node + b.right)
@@ -174,10 +186,12 @@ func (b balancing) height(node uint64, sign int64) (height int64) {
 }
 
 // isInner reports whether a node is neither nil nor a sentinel that points to itself.
-func (b balancing) isInner(node uint64) bool { return node != 0 && b.mem.word(node+b.left) != node }
+func (b balanceField) isInner(node uint64) bool { return node != 0 && b.mem.word(node+b.left) != node }
 
-// isColored reports whether a node keeps the rules of a red-black tree, in which red is 0 or 1.
-func (b balancing) isColored(node uint64, red int64) bool {
+// isColored reports whether a node keeps the rules of a red-black tree, if the field is its color and the value red, 0
+// or 1, means red. A red node has no red child, and the leftmost paths below both children have equally many black
+// nodes.
+func (b balanceField) isColored(node uint64, red int64) bool {
 	black := 1 - red
 	blackHeight := func(at uint64) (n int) {
 		for depth := 0; b.isInner(at) && depth < 2*maxTreeDepth; depth++ {

@@ -28,5 +28,5 @@ func CompareInFull(a, b *State, path string) (Changes, error) {
 	if err != nil {
 		return Changes{}, err
 	}
-	return newComparison(a, b, false).complete(parsed.labels, Options{})
+	return newComparison(a, b, false).compareAll(parsed.labels, Options{})
 }

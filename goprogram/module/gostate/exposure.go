@@ -7,22 +7,31 @@ import (
 	"strings"
 )
 
-// exposure says whether an encoder may show a part of a reply to clients. The first type or field on the way to the
-// part that decides this holds for all below it.
+// exposure says whether the server's encoder, such as encoding/json, may show a part of a reply to clients. A
+// difference between the replies of twins is less severe if no client can see it (see TwinChanges.Public).
+//
+// The exposure begins as exposedByFields. The first type or field on the path that changes it decides for all values
+// inside.
 type exposure uint8
 
 const (
-	byFields exposure = iota // nothing has decided it
-	byMethod                 // a type encodes itself, and may show any field
-	withheld                 // it is in a private field
+	// exposedByFields means that only exported fields lead to the value.
+	exposedByFields exposure = iota
+	// exposedByMethod means that an enclosing type encodes itself, and so may show any of its fields.
+	exposedByMethod
+	// notExposed means that the value is inside a field that encoders omit.
+	notExposed
 )
 
-// comparesReplies reports whether CompareReplies is running.
+// comparesReplies reports whether CompareReplies is running. r may be nil.
 func (r *twinRules) comparesReplies() bool { return r != nil && r.replaced != nil }
 
-// isEncoder reports whether a method's name is one that encoders call, such as MarshalJSON or EncodeMsgpack. No list of
-// libraries is complete, so it goes by their habits. It errs towards a violation for a method that omits the field, and
-// towards a warning for String and the marshalers of loggers, whose texts are taken to stay in the server.
+// isEncoder reports whether encoders call a method of that name, such as MarshalJSON or EncodeMsgpack. No list of
+// libraries is complete, so it goes by their naming conventions.
+//
+// If such a method omits the differing field, the violation is false. String and the marshalers of loggers do not
+// count, since their texts are assumed to stay in the server. If they do reach clients, the difference causes only a
+// warning.
 func isEncoder(method string) bool {
 	if strings.HasPrefix(method, "MarshalLog") || method == "MarshalZerologObject" || method == "MarshalZerologArray" {
 		return false
@@ -33,24 +42,25 @@ func isEncoder(method string) bool {
 
 // encodesItself reports whether t or its pointer type has a method for an encoder.
 func (r *typeReader) encodesItself(t *goType) bool {
-	if t.encodes == nil {
-		t.encodes = new(t.at != 0 && slices.ContainsFunc(r.methodsOf(t), isEncoder))
+	if t.hasEncoder == nil {
+		t.hasEncoder = new(t.at != 0 && slices.ContainsFunc(r.methodsOf(t), isEncoder))
 	}
-	return *t.encodes
+	return *t.hasEncoder
 }
 
-// withholds reports whether an encoder that goes by the fields of t omits all of one.
-func (sc *shapeClassifier) withholds(t *goType, field string) bool {
+// encoderOmits reports whether an encoder that goes by the fields of t omits the whole of the named field. An embedded
+// struct may be unexported and still have exported fields.
+func (sc *shapeClassifier) encoderOmits(t *goType, field string) bool {
 	if !sc.isPrivate(t, field) {
 		return false
 	}
 	i := slices.IndexFunc(t.fields, func(f structField) bool { return f.name == field })
-	return i < 0 || !sc.types.isSent(t, i, nil)
+	return i < 0 || !sc.types.isEncoded(t, i, nil)
 }
 
-// isSent reports whether the i-th field of t is exported, or embeds one that is. outer has the structs that embed t,
-// since they can form a cycle.
-func (r *typeReader) isSent(t *goType, i int, outer []*goType) bool {
+// isEncoded reports whether the i-th field of t is exported, or embeds an exported field, and lacks the tag json:"-".
+// outer has the structs that embed t, since they can form a cycle.
+func (r *typeReader) isEncoded(t *goType, i int, outer []*goType) bool {
 	tag, embedded := r.fieldDetails(t, i)
 	switch {
 	case reflect.StructTag(tag).Get("json") == "-":
@@ -66,7 +76,7 @@ func (r *typeReader) isSent(t *goType, i int, outer []*goType) bool {
 		inner = r.elem(inner)
 	}
 	for j := range inner.fields {
-		if r.isSent(inner, j, append(outer, t)) {
+		if r.isEncoded(inner, j, append(outer, t)) {
 			return true
 		}
 	}

@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// With Options.Familiar, some values read as their owner writes them. Their views keep their form, so that paths still
-// lead into them, and a comparison still sees all that they hold.
+// With Options.Familiar, enums, UUIDs, decimals and network addresses are shown in their usual notation, such as 1.5
+// for a decimal in place of its fields. This file makes those "familiar" texts. The views keep their form, so that
+// paths still lead into them, and a comparison still sees all their fields.
 
 // familiarText returns how v is commonly written, or "" if that is how its view reads anyway.
 func (sf *scalarFormatter) familiarText(v value) (text string) {
@@ -43,9 +44,9 @@ func (sf *scalarFormatter) constantName(v value) string {
 
 const uuidBytes = 16
 
-// uuidText formats an array of 16 bytes whose type is a UUID. A type that is defined from one leaves no trace of it in
-// the memory, so an ID with the version and variant of RFC 9562 counts too.
-// Another kind of ID may so read as a UUID. Its bytes are compared all the same.
+// uuidText formats an array of 16 bytes whose type is a UUID. After "type OrderID uuid.UUID", the memory has no trace
+// of the name UUID, so a type named like an ID counts too if the value has the version and variant of RFC 9562.
+// Another kind of ID may then be shown as a UUID, which does not affect comparisons.
 func (sf *scalarFormatter) uuidText(v value) string {
 	if sf.types.elem(v.t).kind != reflect.Uint8 {
 		return ""
@@ -79,6 +80,7 @@ func (sf *scalarFormatter) decimalText(v value) string {
 	case exponent >= 0:
 		digits += strings.Repeat("0", exponent)
 	default:
+		// Leading zeros put a digit before the point, and trailing zeros after it are dropped.
 		digits = strings.Repeat("0", max(1-exponent-len(digits), 0)) + digits
 		point := len(digits) + exponent
 		digits = digits[:point] + strings.TrimRight("."+strings.TrimRight(digits[point:], "0"), ".")
@@ -117,6 +119,7 @@ func (sf *scalarFormatter) netipText(v value) string {
 // maxZoneBytes bounds the zone of an IPv6 address.
 const maxZoneBytes = 256
 
+// netipAddr rebuilds a netip.Addr from its fields. It returns the invalid zero Addr if the zone is too long.
 func (sf *scalarFormatter) netipAddr(v value) netip.Addr {
 	detail := sf.types.pointee(sf.types.mustField(sf.types.mustField(v, "z", reflect.Struct), "value", reflect.Pointer))
 	if detail.at == 0 {
@@ -139,17 +142,17 @@ func (sf *scalarFormatter) netipAddr(v value) netip.Addr {
 	return netip.AddrFrom16(b).WithZone(string(sf.mem.bytes(sf.mem.word(zone.at), length)))
 }
 
-// plainly calls do with Options.Familiar off.
-func (vw *viewer) plainly(do func()) {
+// withoutFamiliar calls do with Options.Familiar off.
+func (vw *viewer) withoutFamiliar(do func()) {
 	was := vw.familiar
 	vw.familiar = false
 	defer func() { vw.familiar = was }()
 	do()
 }
 
-// keyTexts returns the two texts by which a path can name a key.
+// keyTexts returns the two texts by which a path can name a key: without and with Options.Familiar.
 func (fm *formatter) keyTexts(key value) (plain, familiar string) {
-	fm.views.plainly(func() {
+	fm.views.withoutFamiliar(func() {
 		plain = fm.inline(key, keyLimits)
 		fm.views.familiar = true
 		familiar = fm.inline(key, keyLimits)

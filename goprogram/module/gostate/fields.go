@@ -17,7 +17,7 @@ const (
 
 // fieldDetails returns the tag of the i-th field of a struct, and whether it is embedded.
 func (r *typeReader) fieldDetails(t *goType, i int) (tag string, embedded bool) {
-	at := r.mem.word(r.part(t, 1) + uint64(i)*fieldBytes)
+	at := r.mem.word(r.kindWord(t, 1) + uint64(i)*fieldBytes)
 	flags := r.mem.uint(at, 1)
 	if flags&nameHasTag == 0 {
 		return "", flags&nameEmbedded != 0
@@ -35,7 +35,7 @@ func (r *typeReader) fieldDetails(t *goType, i int) (tag string, embedded bool) 
 	return string(r.mem.bytes(sized(name + nameBytes))), flags&nameEmbedded != 0
 }
 
-// isTagged reports whether the i-th field has the tag lockstep:"-", which says that the program can do without its
+// isTagged reports whether the i-th field has the tag lockstep:"-", which says that the program does not need its
 // contents.
 func (r *typeReader) isTagged(t *goType, i int) bool {
 	if t.at == 0 {
@@ -70,7 +70,8 @@ func (r *typeReader) onlyField(t *goType, kind reflect.Kind) (only structField, 
 	return only, n == 1
 }
 
-// anyField reports whether a field of the struct behind t matches, or one of a struct up to depth fields further.
+// anyField reports whether a field of t matches, or a field of a struct up to depth fields further. t may also be a
+// pointer, slice or array that leads to the struct, as in []*node.
 func (r *typeReader) anyField(t *goType, depth int, matches func(structField) bool) bool {
 	for range 2 {
 		if t.kind == reflect.Slice || t.kind == reflect.Array || t.kind == reflect.Pointer {
@@ -85,7 +86,7 @@ func (r *typeReader) anyField(t *goType, depth int, matches func(structField) bo
 	})
 }
 
-// declaresPair reports whether t or its pointer type has two methods, and no embedded field has them.
+// declaresPair reports whether t or its pointer type has both named methods, and no embedded field has them.
 func (r *typeReader) declaresPair(t *goType, first, second string) bool {
 	has := func(t *goType) bool {
 		methods := r.methodsOf(t)
@@ -102,7 +103,8 @@ func (r *typeReader) declaresPair(t *goType, first, second string) bool {
 	return true
 }
 
-// methodsOf returns the names of the exported methods of a pointer type, or of the pointer to another type.
+// methodsOf returns the names of the exported methods of *t, or of t itself if it is a pointer or the program has no
+// descriptor for *t.
 func (r *typeReader) methodsOf(t *goType) (names []string) {
 	const typePointerTo = 44                                   // in an abi.Type
 	const exportedCount, methodsOffset, methodBytes = 6, 8, 16 // in an abi.UncommonType
@@ -117,7 +119,7 @@ func (r *typeReader) methodsOf(t *goType) (names []string) {
 	first := uncommon + r.mem.uint(uncommon+methodsOffset, 4)
 	for i := range r.mem.uint(uncommon+exportedCount, 2) {
 		if offset := int32(r.mem.uint(first+i*methodBytes, 4)); offset > 0 {
-			names = append(names, r.name(r.sections.typesBase+uint64(offset)))
+			names = append(names, r.readName(r.sections.typesBase+uint64(offset)))
 		}
 	}
 	return names

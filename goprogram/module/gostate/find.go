@@ -14,7 +14,7 @@ type pathFinder struct {
 	format  *formatter
 }
 
-// find returns the value that the labels lead to, and its path as Show writes it.
+// find returns the value that the labels of a path lead to from root, and that path as Show writes it.
 func (pf *pathFinder) find(root value, labels []string) (w view, path string, err error) {
 	w = pf.views.view(root)
 	for _, label := range labels {
@@ -31,6 +31,8 @@ func (pf *pathFinder) find(root value, labels []string) (w view, path string, er
 	return w, path, nil
 }
 
+// findItem returns the field, element or entry of w that a label names, or nil. In a list, the label is an index or a
+// selector such as ID=7.
 func (pf *pathFinder) findItem(w view, label string) *item {
 	switch w.form {
 	case recordForm:
@@ -48,8 +50,9 @@ func (pf *pathFinder) findItem(w view, label string) *item {
 		if items, _, _ := pf.format.items(w, index, 1); len(items) > 0 {
 			return &items[0]
 		}
-	case tableForm:
-		// A shell removes the quotes of a string, so a key may come without them.
+	case mapForm:
+		// An exact match wins. Otherwise the label may be the key's familiar text, or a string without its quotes,
+		// which a shell removes.
 		var otherwise *item
 		quoted := strconv.Quote(label)
 		for key, elem := range w.each {
@@ -80,13 +83,15 @@ func (pf *pathFinder) findField(w view, name string) (_ namedValue, ok bool) {
 	return namedValue{}, false
 }
 
-// selectField returns a record's field as Go selects it. The name of a promoted one begins with its embedded structs.
+// selectField returns a record's field by Go's rules for selectors. The name of a promoted field begins with its
+// embedded structs, as in Base.ID.
 func (pf *pathFinder) selectField(w view, name string) (_ namedValue, ok bool) {
 	type embedded struct {
 		prefix string
 		view   view
 	}
 
+	// The search is breadth first, since the shallowest field wins.
 	level := []embedded{{view: w}}
 	for range maxEmbedding {
 		var found []namedValue
@@ -97,7 +102,7 @@ func (pf *pathFinder) selectField(w view, name string) (_ namedValue, ok bool) {
 				case isHidden(f.t):
 				case f.name == name:
 					found = append(found, namedValue{e.prefix + name, f.value})
-				case pf.types.isEmbedded(e.view.plain, f.name):
+				case pf.types.isEmbedded(e.view.plainType, f.name):
 					next = append(next, embedded{prefix: e.prefix + f.name + ".", view: pf.views.view(f.value)})
 				}
 			}
@@ -110,8 +115,9 @@ func (pf *pathFinder) selectField(w view, name string) (_ namedValue, ok bool) {
 	return namedValue{}, false
 }
 
-// findElement returns the first element of a list whose field reads as text. An empty field is the element itself.
-// Unlike a position, that follows an element of a B-tree while others come and go.
+// findElement returns the first element of a list whose field has the given text. If field is "", the element itself
+// must have that text. Unlike an index, such a selector keeps naming the same element of a B-tree while others are
+// added and removed.
 func (pf *pathFinder) findElement(list view, label, field, text string) *item {
 	for _, elem := range list.each {
 		key := elem
@@ -131,7 +137,7 @@ func (pf *pathFinder) findElement(list view, label, field, text string) *item {
 	return nil
 }
 
-// notFound returns the error for a label that w lacks. It says what w has.
+// notFound returns the error for a label that w lacks. The error lists some labels that w has.
 func (pf *pathFinder) notFound(w view, path, label string) error {
 	const examples = 12
 	items, total, _ := pf.format.items(w, 0, examples)
@@ -147,7 +153,7 @@ func (pf *pathFinder) notFound(w view, path, label string) error {
 	switch {
 	case w.form == recordForm && total > 0:
 		return pathError("%s has no field %s, but %s", name, label, strings.Join(labels, ", "))
-	case w.form == tableForm && total > 0:
+	case w.form == mapForm && total > 0:
 		return pathError("%s has no key %s, but %s", name, label, strings.Join(labels, ", "))
 	case w.form == listForm:
 		// A B-tree is a list here, although its users think of its elements by their keys.

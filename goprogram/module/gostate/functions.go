@@ -7,7 +7,11 @@ import (
 	"time"
 )
 
-// The words of a runtime.moduledata that lead to the functions' names. Each table is a slice.
+// This file reads function values and timers. A function is shown and compared by its name, which comes from the
+// runtime's function table.
+
+// The positions of fields in a runtime.moduledata, in words: funcnametab, pclntable, ftab and minpc. The first three
+// are slices.
 const (
 	moduleNames, moduleFuncs, moduleFuncIndex = 1, 13, 16
 	moduleFirstPC                             = 20
@@ -22,15 +26,16 @@ func (r *runtimeReader) functionName(pc uint64) string {
 		return name
 	}
 
-	// An entry of the index has the function's offset in the code, and that of its runtime._func. The last entry marks
-	// the end.
+	// An entry of the index has the function's offset in the code, and the offset of its runtime._func. The last entry
+	// marks the end.
 	const entryBytes, nameOffset = 8, 4
 	moduleWord := func(i uint64) uint64 { return r.mem.word(r.sections.module + i*wordSize) }
 	index, count := moduleWord(moduleFuncIndex), moduleWord(moduleFuncIndex+1)
 	r.mem.check(index, count, entryBytes)
 	offsetOf := func(i int) uint64 { return r.mem.uint(index+uint64(i)*entryBytes, 4) - r.mem.uint(index, 4) }
 
-	// Newer versions of Go count functions, and older ones code addresses.
+	// In newer versions of Go the index counts functions, and in older versions code addresses. The second entry shows
+	// which.
 	offset := pc - moduleWord(moduleFirstPC)
 	if offsetOf(1) < 1<<pcShift {
 		offset >>= pcShift
@@ -48,8 +53,8 @@ func (r *runtimeReader) functionName(pc uint64) string {
 	return r.functions[pc]
 }
 
-// function returns the view of a function value: its name.
-func (r *runtimeReader) function(v value) view {
+// funcView returns the view of a function value: its name.
+func (r *runtimeReader) funcView(v value) view {
 	closure := r.mem.word(v.at)
 	if closure == 0 {
 		return leaf("nil")
@@ -62,9 +67,10 @@ func (r *runtimeReader) function(v value) view {
 	return view{form: leafForm, text: "<func " + name + ">", closure: closure}
 }
 
-// timer returns the view of a time.Timer or time.Ticker. The runtime's timer follows the struct.
-func (r *runtimeReader) timer(v value) view {
-	// The fields when, period and f are neighbours. Their offset depends on the version of Go.
+// timerView returns the view of a time.Timer or time.Ticker. In the memory, the runtime's timer follows that struct.
+func (r *runtimeReader) timerView(v value) view {
+	// The runtime's fields when, period and f are neighbours, at an offset that depends on the version of Go. So this
+	// looks for f, which is one of two known functions. The struct's second word is 0 if the timer was never set up.
 	const firstOffset, lastOffset = 48, 64
 	for f := v.at + firstOffset; f <= v.at+lastOffset && r.mem.uint(v.at+wordSize, 1) != 0; f += wordSize {
 		closure := r.mem.word(f)

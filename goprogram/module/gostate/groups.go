@@ -12,19 +12,21 @@ const (
 // Group is the changes of one kind to one field, in all entries and elements.
 type Group struct {
 	groupKey
+	// Count is the number of changes, including those that are not listed.
 	Count uint64 `json:"count"`
 	// Examples has the first changes.
 	Examples []Change `json:"-"`
 }
 
+// groupKey identifies a Group.
 type groupKey struct {
-	// Field is as in Change.
+	// Field is as in Change, for example users[…].Age.
 	Field    string      `json:"field"`
 	Kind     ChangeKind  `json:"kind"`
 	Declared Declaration `json:"declared,omitempty"`
 }
 
-// ChangeKind says which of two states have a value.
+// ChangeKind says whether a value is only in the second state, only in the first, or in both.
 type ChangeKind string
 
 // The kinds of changes.
@@ -64,10 +66,11 @@ func (c *Changes) Groups() []Group {
 	return groups
 }
 
-// tally counts the changes of a group.
+// tally counts the changes of a group that are in Changes.List, and those that are not.
 type tally struct{ listed, unlisted uint64 }
 
-// countInGroup counts a change at the current path, and reports whether to list it.
+// countInGroup counts a change at the current path, and reports whether to list it. hasRoom is set while the list is
+// below Options.Values.
 func (c *comparison) countInGroup(kind ChangeKind, hasRoom bool) (isListed bool) {
 	if c.changes.tallies == nil {
 		c.changes.tallies = map[groupKey]tally{}
@@ -75,7 +78,7 @@ func (c *comparison) countInGroup(kind ChangeKind, hasRoom bool) (isListed bool)
 	key := groupKey{c.fieldText(), kind, c.scope.declared}
 	t, known := c.changes.tallies[key]
 	if !known && len(c.changes.tallies) >= maxGroups {
-		c.skip("is among more changed fields than can be listed")
+		c.markIncomplete("is among more changed fields than can be listed")
 		return false
 	}
 
@@ -89,8 +92,8 @@ func (c *comparison) countInGroup(kind ChangeKind, hasRoom bool) (isListed bool)
 	return isListed
 }
 
-// withoutRecursion returns a path without the steps that lead from a struct to another of its type. All nodes of a tree
-// then have the same fields.
+// withoutRecursion returns a path without the steps that lead from a struct to another of its type: root.left.right.key
+// becomes root.key. The changes in all nodes of a tree then fall into the same groups.
 func withoutRecursion(path []pathStep) (short []pathStep) {
 	// Only a recursive type makes a path this long, and reading all of it for each change would take quadratic time.
 	if len(path) > 4*shownSteps {

@@ -5,10 +5,11 @@ import (
 	"strings"
 )
 
-// Guess is a difference between twins that a rule of layout.go has taken for layout. The rule may be wrong, so a verdict
-// must name it.
+// Guess is a difference between twins that was taken for layout: the internal arrangement of a container, which may
+// differ between correct replicas. The rules that recognize containers (layout.go) are heuristics, so a verdict must
+// name each guess.
 type Guess struct {
-	// Field is the container's, as Change.Field.
+	// Field is the field that holds the container, in the notation of Change.Field.
 	Field string
 	// Layout is a phrase such as "the shape of a binary tree".
 	Layout string
@@ -22,22 +23,26 @@ func (g Guess) covers(f ChangedField) bool {
 	return found && (rest == "" || rest[0] == '.' || rest[0] == '[')
 }
 
-// container is the outermost value on the current path to which a rule of layout applies.
+// container is the outermost value on the current path that has a layout. The first pass of CompareTwins tracks it, so
+// that a difference inside can be attributed to it.
 type container struct {
+	// layout is as in Guess.
 	layout string
-	// depth is the length of its path, and differs is set once a change in it was found.
-	depth   int
+	// depth is the length of the container's path.
+	depth int
+	// differs is set once a change in the container was found.
 	differs bool
 }
 
-// seeksContainer reports whether the first pass of CompareTwins is in a value of type t, and in no container yet.
-func (c *comparison) seeksContainer(t *goType) bool {
+// mayEnterContainer reports whether a value of type t can become the scope's container: this is the first pass of
+// CompareTwins, the scope has no container yet, and t is not nil.
+func (c *comparison) mayEnterContainer(t *goType) bool {
 	return c.twins != nil && !c.twins.elementsOnly && c.scope.container == nil && t != nil
 }
 
 // enterType makes the current value the scope's container, if its type t has a layout.
 func (c *comparison) enterType(t *goType) {
-	if !c.seeksContainer(t) {
+	if !c.mayEnterContainer(t) {
 		return
 	}
 
@@ -59,7 +64,7 @@ func (c *comparison) enterType(t *goType) {
 
 // enterField is like enterType for a field of the struct t, before its name is added to the path.
 func (c *comparison) enterField(t *goType, name string) {
-	if !c.seeksContainer(t) {
+	if !c.mayEnterContainer(t) {
 		return
 	}
 
@@ -69,7 +74,7 @@ func (c *comparison) enterField(t *goType, name string) {
 		layout = "the levels of a skip list"
 	case role == bucketRole && c.twins.Rehashed:
 		layout = "the buckets of a hash table"
-	case role == layoutRole && !t.shape.own: // the user's has a tag, which is no guess
+	case role == layoutRole && !t.shape.own: // in the user's type, only a tag gives that role
 		layout = "the bookkeeping of a container"
 	default:
 		return

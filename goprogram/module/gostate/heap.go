@@ -6,12 +6,13 @@ import (
 	"slices"
 )
 
-// A closure has no type descriptor, so only the allocator knows its size.
+// This file reads the spans of Go's allocator, to learn the sizes of objects in the heap. A closure has no type
+// descriptor, so only the allocator knows its size.
 
 // heapSpan is a range of the heap whose objects have one size.
 type heapSpan struct{ start, end, objectSize uint64 }
 
-// The offsets in a runtime.mspan.
+// The offsets of fields in a runtime.mspan, in bytes.
 const (
 	spanStart, spanPages, spanObjects = 24, 32, 50
 	spanDivisor, spanState            = 92, 99
@@ -33,6 +34,8 @@ func (r *runtimeReader) objectSize(at uint64) uint64 {
 	if r.spans == nil {
 		r.spans = r.findSpans()
 	}
+
+	// Only the last span that starts at or before the address can hold the object.
 	i, _ := slices.BinarySearchFunc(r.spans, at+1, func(h heapSpan, at uint64) int { return cmp.Compare(h.start, at) })
 	if i == 0 {
 		return 0
@@ -43,11 +46,13 @@ func (r *runtimeReader) objectSize(at uint64) uint64 {
 	return 0
 }
 
-// findSpans searches the runtime's variables for its list of all spans, and returns those of small objects in order.
+// findSpans searches the runtime's variables for its list of all spans (mheap.allspans). It returns the spans of small
+// objects sorted by address, and sets spanList and spanCount.
 func (r *runtimeReader) findSpans() []heapSpan {
 	spans := []heapSpan{}
 	from, to := r.variablesStart(), r.mem.word(r.sections.module+moduleVariablesEnd*wordSize)
 	for at := from; at < to && len(spans) == 0; at += wordSize {
+		// The variable has no name in the memory. A candidate is a large slice whose array lies beyond the variables.
 		list := r.mem.word(at)
 		if list < to || list >= r.mem.size() || list%wordSize != 0 {
 			continue
@@ -57,6 +62,7 @@ func (r *runtimeReader) findSpans() []heapSpan {
 			continue
 		}
 
+		// The list is the first candidate whose elements all point beyond the variables too, and include a valid span.
 		r.spanList, r.spanCount = list, length
 		for i := range length {
 			span := r.mem.word(list + i*wordSize)

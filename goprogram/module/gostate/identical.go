@@ -8,45 +8,53 @@ import (
 	"slices"
 )
 
-// In two moments of one program, most values have the same bytes, and so has all that they reach. To find that out is
-// much cheaper than to build their views. Compare therefore skips such values, unless that could change its result.
+// In two states of one program at different times, most values have the same bytes, and so has all memory that they
+// reach. Checking that is much cheaper than building their views. Compare therefore skips such identical values, unless
+// skipping could change its result.
 
 // shortcut is the part of a comparison that skips identical values.
 type shortcut struct {
+	// a and b are the states, as in comparison.
 	a, b *State
+	// isOn is set if values may be skipped. Both states are then of one module.
 	isOn bool
-	// hasSkipped is set once a value was skipped. Its objects then have no pairings.
+	// hasSkipped is set once a value was skipped. The objects of a skipped value get no pairings (sharing.go).
 	hasSkipped bool
-	// wanted has the memory whose objects need pairings, and so are not skipped.
-	wanted []span
-	// objectsLeft is what the running test may still read.
+	// unskippable has the ranges of memory whose objects need pairings. It is sorted, and nil in the first attempt.
+	unskippable []span
+	// objectsLeft is the number of objects that the running call of isIdentical may still read. Each page of a large
+	// object counts as one more.
 	objectsLeft int
-	// futile has, for each type, the number of tests that have read too much since the last success.
-	futile map[*goType]int
+	// overruns counts, for each type, the calls of isIdentical that have used up objectsLeft since the last success.
+	overruns map[*goType]int
 }
 
-// maxIdenticalObjects bounds one test, which ends a cycle too. A larger value is compared by its views, and its parts
-// are tested again.
+// maxIdenticalObjects bounds the objects that one call of isIdentical reads, which also ends a cycle. A larger value is
+// compared by its views, and each of its parts is tested again.
 const maxIdenticalObjects = 128
 
-// After maxFutile tests in a row, a type is given up. The nodes of a linked list would otherwise each use up that bound.
-const maxFutile = 32
+// maxOverruns is the number of overruns after which a type is no longer tested. Each node of a linked list would
+// otherwise use up maxIdenticalObjects.
+const maxOverruns = 32
 
-// restarted returns the same shortcut for a new comparison.
+// restarted returns a shortcut with the same settings for a new pass.
 func (s *shortcut) restarted() shortcut {
-	return shortcut{a: s.a, b: s.b, isOn: s.isOn, wanted: s.wanted, futile: map[*goType]int{}}
+	return shortcut{a: s.a, b: s.b, isOn: s.isOn, unskippable: s.unskippable, overruns: map[*goType]int{}}
 }
 
 // span is the memory from start up to end.
 type span struct{ start, end uint64 }
 
-// errNeedsPairings ends a comparison that must be repeated with shortcut.wanted.
+// errNeedsPairings ends a comparison that must be repeated with shortcut.unskippable.
 var errNeedsPairings = errors.New("some skipped values must be compared too")
 
-// lacksPairings reports whether the result may depend on the pairings of skipped values, and sets shortcut.wanted to
-// their places. Those pair each object with itself, so they conflict only with the pairing of an object that has moved.
+// lacksPairings reports whether the result may depend on the pairings of skipped values. If so, it sets
+// shortcut.unskippable for a second attempt.
+//
+// A skipped object has the same address in both states, so its pairing can conflict only with the pairing of an object
+// that has moved. The objects that closures have captured need pairings too.
 func (c *comparison) lacksPairings() bool {
-	if !c.shortcut.hasSkipped || c.shortcut.wanted != nil {
+	if !c.shortcut.hasSkipped || c.shortcut.unskippable != nil {
 		return false
 	}
 
@@ -65,25 +73,28 @@ func (c *comparison) lacksPairings() bool {
 		add(pointer, 1)
 	}
 
-	// With rising ends, a binary search finds an overlap.
+	// The binary search in isUnskippable needs the ends to be sorted too. Raising an end to its predecessor's leaves
+	// the union of the spans as it is.
 	slices.SortFunc(spans, func(x, y span) int { return cmp.Compare(x.start, y.start) })
 	for i := 1; i < len(spans); i++ {
 		spans[i].end = max(spans[i].end, spans[i-1].end)
 	}
-	c.shortcut.wanted = spans
+	c.shortcut.unskippable = spans
 	return spans != nil
 }
 
-// isWanted reports whether n bytes at an address overlap s.wanted.
-func (s *shortcut) isWanted(at, n uint64) bool {
-	i, _ := slices.BinarySearchFunc(s.wanted, at+1, func(w span, end uint64) int { return cmp.Compare(w.end, end) })
-	return i < len(s.wanted) && s.wanted[i].start < at+n
+// isUnskippable reports whether n bytes at an address overlap s.unskippable.
+func (s *shortcut) isUnskippable(at, n uint64) bool {
+	i, _ := slices.BinarySearchFunc(s.unskippable, at+1, func(w span, end uint64) int {
+		return cmp.Compare(w.end, end)
+	})
+	return i < len(s.unskippable) && s.unskippable[i].start < at+n
 }
 
-// isIdentical reports whether two values have the same bytes, and all that they reach the same addresses and bytes. It
-// errs towards no.
+// isIdentical reports whether two values have the same bytes, and all objects that they reach have the same addresses
+// and bytes. It may return false for identical values, but never true for different ones.
 func (s *shortcut) isIdentical(before, after value) (same bool) {
-	if !s.isOn || s.futile[before.t] == maxFutile {
+	if !s.isOn || s.overruns[before.t] == maxOverruns {
 		return false
 	}
 
@@ -92,13 +103,14 @@ func (s *shortcut) isIdentical(before, after value) (same bool) {
 	switch {
 	case same:
 		s.hasSkipped = true
-		delete(s.futile, before.t)
+		delete(s.overruns, before.t)
 	case s.objectsLeft < 0:
-		s.futile[before.t]++
+		s.overruns[before.t]++
 	}
 	return same
 }
 
+// sameValues is isIdentical without its bookkeeping.
 func (s *shortcut) sameValues(before, after value) bool {
 	// Package reflect makes descriptors in the heap, where an address may stand for two types.
 	t := before.t
@@ -115,7 +127,7 @@ func (s *shortcut) sameBytes(x, y, n uint64) bool {
 	}
 
 	for n > 0 {
-		a, b := s.a.mem.rest(x), s.b.mem.rest(y)
+		a, b := s.a.mem.restOfPage(x), s.b.mem.restOfPage(y)
 		length := min(n, uint64(len(a)), uint64(len(b)))
 		if !bytes.Equal(a[:length], b[:length]) {
 			return false
@@ -128,9 +140,10 @@ func (s *shortcut) sameBytes(x, y, n uint64) bool {
 // sameObjects is isIdentical for n values that both states have at one address.
 func (s *shortcut) sameObjects(t *goType, at, n uint64) bool {
 	s.a.mem.check(at, n, t.size)
-	return !s.isWanted(at, n*t.size) && s.sameBytes(at, at, n*t.size) && s.sameItemTargets(t, at, at, n)
+	return !s.isUnskippable(at, n*t.size) && s.sameBytes(at, at, n*t.size) && s.sameItemTargets(t, at, at, n)
 }
 
+// sameItemTargets is sameTargets for n consecutive values.
 func (s *shortcut) sameItemTargets(t *goType, x, y, n uint64) bool {
 	for i := uint64(0); t.pointers && i < n; i++ {
 		if !s.sameTargets(t, x+i*t.size, y+i*t.size) {
@@ -140,13 +153,14 @@ func (s *shortcut) sameItemTargets(t *goType, x, y, n uint64) bool {
 	return true
 }
 
-// sameTargets follows the pointers in the values at x and y, whose own bytes are equal.
+// sameTargets reports whether the pointers in the values of type t at x and y lead to identical objects. The values'
+// own bytes must be equal, so a pointer has the same target address in both states.
 func (s *shortcut) sameTargets(t *goType, x, y uint64) bool {
 	switch {
 	case !t.pointers:
 		return true
 	case t.kind == reflect.Array:
-		return s.sameItemTargets(s.a.types.elem(t), x, y, s.a.types.part(t, 2))
+		return s.sameItemTargets(s.a.types.elem(t), x, y, s.a.types.kindWord(t, 2))
 	case t.kind == reflect.Struct:
 		for _, f := range s.a.types.pointerFields(t) {
 			if !s.sameTargets(f.t, x+f.at, y+f.at) {
@@ -164,7 +178,7 @@ func (s *shortcut) sameTargets(t *goType, x, y uint64) bool {
 	case t.kind == reflect.Slice:
 		return s.sameObjects(s.a.types.elem(t), target, s.a.mem.word(x+wordSize))
 	case t.kind == reflect.Pointer:
-		return !s.a.types.hasHiddenPart(t) && s.sameObjects(s.a.types.elem(t), target, 1)
+		return !s.a.types.pointsBeyondType(t) && s.sameObjects(s.a.types.elem(t), target, 1)
 	case t.kind == reflect.Map:
 		return s.sameSmallMaps(t, target)
 	case t.kind == reflect.Interface:
@@ -176,8 +190,8 @@ func (s *shortcut) sameTargets(t *goType, x, y uint64) bool {
 // pointerFields returns the fields of a struct that contain pointers, with their offsets as addresses.
 func (r *typeReader) pointerFields(t *goType) []value {
 	r.mem.spend(uint64(len(t.fields)))
-	if t.withPointers != nil {
-		return t.withPointers
+	if t.pointerFields != nil {
+		return t.pointerFields
 	}
 
 	var fields []value
@@ -186,34 +200,37 @@ func (r *typeReader) pointerFields(t *goType) []value {
 			fields = append(fields, field)
 		}
 	}
-	t.withPointers = fields
+	t.pointerFields = fields
 	return fields
 }
 
-// hasHiddenPart reports whether a pointer of the type t leads to more than that type says.
-func (r *typeReader) hasHiddenPart(t *goType) bool {
+// pointsBeyondType reports whether a pointer of the type t leads to more memory than its element type has. The pointers
+// in a slog.Value lead to arrays, and the runtime's timer follows a time.Timer.
+func (r *typeReader) pointsBeyondType(t *goType) bool {
 	return t.name == "slog.stringptr" || t.name == "slog.groupptr" || isTimer(r.elem(t))
 }
 
 // sameSmallMaps is isIdentical for a map that has at most one group.
 func (s *shortcut) sameSmallMaps(t *goType, header uint64) bool {
 	isSmall := s.a.mem.word(header+mapDirectoryLength) == 0
-	if !isSmall || s.isWanted(header, 1) || !s.sameBytes(header, header, mapDirectoryLength+wordSize) {
+	if !isSmall || s.isUnskippable(header, 1) || !s.sameBytes(header, header, mapDirectoryLength+wordSize) {
 		return false
 	}
 	group := s.a.mem.word(header + mapDirectory)
-	return group == 0 || s.sameObjects(s.a.types.typeAt(s.a.types.part(t, 2)), group, 1)
+	return group == 0 || s.sameObjects(s.a.types.typeAt(s.a.types.kindWord(t, 2)), group, 1)
 }
 
-// dropIdentical removes the entries that two tables have at the same place, and that are identical.
+// dropIdentical removes from two collected maps the entries that have the same address in both, and are identical. That
+// saves making the texts of their keys.
 func (c *comparison) dropIdentical(a, b *collected) {
 	if !c.shortcut.isOn {
 		return
 	}
-	byPlace := func(x, y collectedItem) int { return cmp.Compare(x.key, y.key) }
-	slices.SortFunc(a.items, byPlace)
-	slices.SortFunc(b.items, byPlace)
+	byAddress := func(x, y collectedItem) int { return cmp.Compare(x.key, y.key) }
+	slices.SortFunc(a.items, byAddress)
+	slices.SortFunc(b.items, byAddress)
 
+	// This is a merge of the two sorted lists, which filters both in place.
 	left, right := a.items[:0], b.items[:0]
 	j := 0
 	for i, item := range a.items {
@@ -221,8 +238,8 @@ func (c *comparison) dropIdentical(a, b *collected) {
 			right = append(right, b.items[j])
 		}
 
-		isAtSamePlace := j < len(b.items) && b.items[j].key == item.key
-		if isAtSamePlace && c.shortcut.isIdentical(a.key(i), b.key(j)) &&
+		hasSameAddress := j < len(b.items) && b.items[j].key == item.key
+		if hasSameAddress && c.shortcut.isIdentical(a.key(i), b.key(j)) &&
 			c.shortcut.isIdentical(a.elem(i), b.elem(j)) {
 			c.countVisit()
 			j++

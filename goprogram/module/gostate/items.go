@@ -7,13 +7,14 @@ import (
 	"strings"
 )
 
-// item is a field of a record, an element of a list or an entry of a table.
+// item is a field of a record, an element of a list or an entry of a map. This file lists the items of a view in a
+// repeatable order, for Show and for texts on one line.
 type item struct {
 	label string // the name, index or key
 	view  view
 }
 
-// step returns what a path gets for an item of a value of the given form.
+// step returns the text that a path gets for an item: .label in a record, and otherwise [label].
 func step(f form, label string) string {
 	if f == recordForm {
 		return "." + label
@@ -35,7 +36,7 @@ func (fm *formatter) items(w view, from, limit int) (items []item, total int, re
 				}
 				total++
 			}
-		case tableForm:
+		case mapForm:
 			var first []entry
 			first, total = fm.firstEntries(w, from+limit)
 			for _, e := range first[min(from, len(first)):] {
@@ -46,6 +47,7 @@ func (fm *formatter) items(w view, from, limit int) (items []item, total int, re
 	return items, total, reason
 }
 
+// fieldItems is items for a record. It leaves out hidden fields, such as locks.
 func (fm *formatter) fieldItems(w view, from, limit int) (items []item, total int) {
 	for _, f := range fm.inMatchOrder(w.fields) {
 		// Entries are matched by the texts of their keys, which must not depend on what an upgrade may lose.
@@ -64,14 +66,15 @@ func (fm *formatter) fieldItems(w view, from, limit int) (items []item, total in
 	return items, total
 }
 
-// entry is an entry of a table, with the text of its key.
+// entry is an entry of a map, with the text of its key.
 type entry struct {
 	key  string
 	elem value
 }
 
-// firstEntries returns the n entries of a table that have the lowest keys, in order, and the number of all entries.
+// firstEntries returns the n entries of a map that have the lowest keys, in order, and the number of all entries.
 func (fm *formatter) firstEntries(w view, n int) (first []entry, total int) {
+	// A map may be huge, so at most 2n entries are kept. After the first trim, a key above the n-th cannot be wanted.
 	trimmed := false
 	trim := func() {
 		fm.sortEntries(first)
@@ -123,6 +126,8 @@ func compareKeys(a, b string) int {
 	case negativeA:
 		a, b = b, a
 	}
+
+	// The integers have the same sign and no leading zeros, so the longer text has the greater magnitude.
 	return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b))
 }
 

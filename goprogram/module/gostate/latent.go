@@ -9,23 +9,29 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// Latent is a difference between twins that TwinOptions.IsLatent has set apart, named as //lockstep:accept names it.
+// Latent is a latent difference between twins: a difference in memory that no reply or snapshot has shown yet.
+// TwinOptions.IsLatent selects them. This file gives each the name by which a //lockstep:accept directive can accept
+// it.
 type Latent struct {
 	Change
-	// Subject is the declaration of the field, as in accept.Finding.
+	// Subject is the declaration of the field, as in accept.Finding, for example "entry.Stamp".
 	Subject string
-	// Shape is one shape. Wider is the one that Empty or Order would otherwise have, and else equals Shape.
-	Shape, Wider accept.Shapes
+	// Shape is the kind of difference, such as accept.Lost. It is exactly one shape.
+	Shape accept.Shapes
+	// Wider is the general shape (Lost, Gained or Changed) that also describes the difference, if Shape is Empty or
+	// Order. Otherwise it equals Shape.
+	Wider accept.Shapes
 }
 
-// seeksLatent reports whether a change at the current path may be a Latent. The rows of a database never are.
-func (c *comparison) seeksLatent() bool {
+// mayBeLatent reports whether a change at the current path may be a Latent. The rows of a database never are.
+func (c *comparison) mayBeLatent() bool {
 	return c.twins.ignoresLayout() && c.twins.IsLatent != nil && !c.scope.inDatabase
 }
 
-// takeLatent records the change at the current path if it is a Latent, and reports whether it is. One view may be nil.
-func (c *comparison) takeLatent(before, after *view) bool {
-	if !c.seeksLatent() || !c.twins.IsLatent(c.fieldText()) {
+// recordIfLatent records the change at the current path if it is a Latent, and reports whether it is. One view may be
+// nil.
+func (c *comparison) recordIfLatent(before, after *view) bool {
+	if !c.mayBeLatent() || !c.twins.IsLatent(c.fieldText()) {
 		return false
 	}
 
@@ -35,7 +41,8 @@ func (c *comparison) takeLatent(before, after *view) bool {
 	return true
 }
 
-// addLatent completes l, and lists it unless its field has had that shape. Paths are limited, but subjects never are.
+// addLatent completes l, and lists it unless its field is already listed with that shape. Once the list has
+// maxChangedFields entries, only a new subject or shape is added.
 func (c *comparison) addLatent(l Latent, before, after *view) {
 	c.latentChanges++
 	list, field := &c.twins.found.Latent, c.fieldText()
@@ -71,20 +78,22 @@ func (c *comparison) classify(before, after *view) (shape, wider accept.Shapes) 
 	return wider, wider
 }
 
-// content says how much a value holds. That of a struct is the greatest of its fields'.
+// content says how much a value holds. The content of a struct is the greatest content of its fields.
 type content uint8
 
 const (
+	// zeroValue is the content of a value such as 0, "" or a nil pointer.
 	zeroValue content = iota
-	// emptyCollection is also a collection of only such.
+	// emptyCollection is the content of a nil or empty slice or map, and of a collection that holds only such.
 	emptyCollection
+	// hasData is the content of any other value.
 	hasData
 )
 
 // contentOf returns the content of w, which may be nil.
 func (vw *viewer) contentOf(w *view, depth int) (most content) {
 	const maxDepth = 16 // pointers may form a cycle
-	is := func(kind reflect.Kind) bool { return w.plain != nil && w.plain.kind == kind }
+	is := func(kind reflect.Kind) bool { return w.plainType != nil && w.plainType.kind == kind }
 
 	switch {
 	case w == nil || w.form == hiddenForm:
@@ -93,7 +102,7 @@ func (vw *viewer) contentOf(w *view, depth int) (most content) {
 		return emptyCollection
 	case w.form == leafForm && slices.Contains(zeroTexts, w.text), w.form == stringForm && w.length == 0:
 		return zeroValue
-	case w.isBytes && is(reflect.Array) && vw.mem.isZero(value{w.plain, w.data}):
+	case w.isBytes && is(reflect.Array) && vw.mem.isZero(value{w.plainType, w.data}):
 		return zeroValue
 	case w.form == leafForm || w.form == stringForm || depth > maxDepth:
 		return hasData
@@ -104,7 +113,8 @@ func (vw *viewer) contentOf(w *view, depth int) (most content) {
 		return most
 	}
 
-	// A set's member or a count of 0 is data. Only an array has its elements from the start.
+	// w is a list or map. A zero element is data there, since its presence means something, as for the member of a set.
+	// Only an array has its elements from the start.
 	if !is(reflect.Array) {
 		most = emptyCollection
 	}
@@ -118,8 +128,8 @@ func (vw *viewer) contentOf(w *view, depth int) (most content) {
 	return most
 }
 
-// compareOrders is compareLists. If the lists differ in latent differences, but have the same elements, it replaces those
-// values by one of the shape Order.
+// compareOrders is like compareLists. But if the lists have only latent differences, and hold the same elements in
+// another order, it replaces those differences with a single one of the shape Order.
 func (c *comparison) compareOrders(before, after view) {
 	found, changes, listed, visits := c.found, c.latentChanges, len(c.twins.found.Latent), len(c.visits)
 	c.compareLists(before, after)
@@ -127,6 +137,7 @@ func (c *comparison) compareOrders(before, after view) {
 		return
 	}
 
+	// The lists are permutations of each other if their sorted hashes are equal.
 	a, b := c.a.matcher.collect(before), c.b.matcher.collect(after)
 	if len(a.items) != len(b.items) {
 		return
@@ -145,13 +156,13 @@ func (c *comparison) compareOrders(before, after view) {
 	c.twins.found.Latent = c.twins.found.Latent[:listed]
 	c.addLatent(Latent{Shape: accept.Order, Wider: accept.Changed}, &before, &after)
 
-	// A hash covers only the beginning of a large element.
+	// A hash covers only the beginning of a large element, so the matched elements are still compared in full.
 	for k, j := range right {
 		c.compareItems(pathStep{index: j}, a.elem(left[k]), b.elem(j))
 	}
 }
 
-// sortedIndices gives the elements of a list hashes, and returns their indices in the order of those.
+// sortedIndices hashes the elements of a list, and returns their indices sorted by hash.
 func (m *matcher) sortedIndices(c collected) (indices []int) {
 	for i := range c.items {
 		c.items[i].hash = hashOf(m.format.matchText(c.elem(i), inlineLimits{values: 128, items: 32, bytes: 256}))
@@ -161,8 +172,12 @@ func (m *matcher) sortedIndices(c collected) (indices []int) {
 	return indices
 }
 
-// subjectOf returns Latent.Subject for a path.
+// subjectOf returns Latent.Subject for a path: the innermost field in a named struct of the user's, such as
+// "entry.Stamp". If the path continues inside a library, the innermost field there follows a slash, as in
+// "desk.Pair/strings.Reader.s".
 func (sc *shapeClassifier) subjectOf(path []pathStep) string {
+	// The loop goes outwards. fields collects the names up to the next named struct, and innermost and outermost are
+	// the first and the last field of a library's struct on the way.
 	var fields, innermost, outermost string
 	for _, step := range slices.Backward(path) {
 		if step.in == nil {
@@ -181,28 +196,31 @@ func (sc *shapeClassifier) subjectOf(path []pathStep) string {
 		}
 	}
 
-	// The machine is itself a library's, or no struct.
+	// No struct on the path is the user's: the state machine is itself a library's, or is no struct.
 	if outermost == innermost {
 		return nameOf(outermost)
 	}
 	return outermost + "/" + innermost
 }
 
-// isExcusedByType asks TwinOptions.ExcusesIn about each struct around the end of a path.
+// isExcusedByType reports whether TwinOptions.ExcusesIn excuses a change at the end of a path. It asks about each
+// enclosing struct, even after a match, since ExcusesIn marks its directives as used.
 func (r *twinRules) isExcusedByType(shapes *shapeClassifier, path []pathStep) (excused bool) {
 	for i, step := range path {
-		isInMiddle := i > shownSteps && i < len(path)-shownSteps // of a chain, whose types repeat
+		isInMiddle := i > shownSteps && i < len(path)-shownSteps // of a long chain, whose types repeat
 		if isInMiddle || step.in == nil || isUnnamed(step.in) {
 			continue
 		}
 
-		// A line that begins with a field of the machine is a path.
+		// If the state machine has a field with the type's name, then a directive that begins with that name means a
+		// path.
 		name, root := shapes.declaredName(step.in), path[1].in
 		if root == nil || !root.is(root.pkg, name) {
 			excused = r.ExcusesIn(name, fieldOfPath(path[i:])) || excused
 		}
 	}
 
+	// A directive may also name a field inside a library by its subject.
 	if subject := shapes.subjectOf(path); strings.Contains(subject, "/") {
 		dot := strings.LastIndex(subject, ".")
 		excused = r.ExcusesIn(subject[:dot], subject[dot+1:]) || excused
@@ -212,7 +230,8 @@ func (r *twinRules) isExcusedByType(shapes *shapeClassifier, path []pathStep) (e
 
 func isUnnamed(t *goType) bool { return strings.HasPrefix(t.name, "struct {") }
 
-// declaredName returns the name of a struct without type arguments. It has its package, unless that is the built one.
+// declaredName returns the name of a struct as directives write it: without type arguments, and with its package unless
+// that is the built package.
 func (sc *shapeClassifier) declaredName(t *goType) string {
 	if node := sc.shapeOf(t).elementOf; node != nil {
 		t = node.declared

@@ -9,10 +9,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// Twins may hold equal elements in containers of different shapes: a skip list draws its levels at random, and a tree's
-// rotations follow the order of insertion. This file recognizes such containers by their structure and the usual names
-// of their fields. A wrong guess turns a violation into a warning, so in the user's own types a name only makes a field
-// a candidate, which the structure must confirm (derived.go).
+// Twins are two instances of a program that have received the same calls. They may hold equal elements in containers of
+// different layouts: a skip list chooses its levels at random, and a tree's rotations follow the order of insertion.
+// This file recognizes such containers by their structure and the usual names of their fields.
+//
+// A difference in layout causes only a warning, so a wrong guess hides a violation. In the user's own types, a name
+// therefore only makes a field a candidate, which the structure must confirm (derived.go).
 
 // shapeClassifier decides from a type alone whether it may be a part of such a container, and what its fields are for.
 type shapeClassifier struct {
@@ -23,49 +25,59 @@ type shapeClassifier struct {
 	local []metadata.Field
 }
 
-// shape is what a type says about its layout.
+// shape is the classification of a type: which kind of container it belongs to, if any.
 type shape struct {
-	// heap is set for a slice that implements heap.Interface, and inHeap for the type of its elements.
-	heap, inHeap bool
+	// heap is set for a slice that implements heap.Interface.
+	heap bool
+	// inHeap is set for the type of a heap's elements.
+	inHeap bool
 	// heapField is set for a struct that is a heap.
 	heapField *heapField
 	// node is set for the node of a binary tree.
 	node *treeNode
-	// elementOf is set for the type that stands for such a node without its links.
+	// elementOf is set for the synthetic type treeNode.element, and leads back to that node.
 	elementOf *treeNode
-	// bTree is set for what may be the node of a B-tree.
+	// bTree is set for a struct that may be the node of a B-tree.
 	bTree *bTreeNode
-	// generator is set for a struct of a generator of random numbers. A container may get its levels or seeds from one.
-	// One that produces the program's data is taken for layout too, which errs towards a warning.
+	// generator is set for a struct of a random number generator, from which a container may get its levels or seeds. A
+	// generator that produces the program's data counts as layout too, and so causes only a warning.
 	generator bool
 	// own is set for a struct of the user's.
 	own bool
 	// telemetry is the library for logs, metrics or traces that a struct belongs to, or "".
 	telemetry string
-	// roles has that of each field, once it is needed.
+	// roles has the role of each field, by name. It is nil until roleOf needs it.
 	roles map[string]role
 }
 
-// role is what a field is for.
+// role says what a field is for in a container.
 type role uint8
 
 const (
+	// elementRole is for a field that may hold the program's data.
 	elementRole role = iota
+	// layoutRole is for a field that is always layout: a library's bookkeeping, or a field with the tag lockstep:"-".
 	layoutRole
+	// towerRole is for the links of a skip list's node, one for each level.
 	towerRole
-	indexRole   // layout in the element of a heap
-	bucketRole  // layout if the seeds of hashes differ
-	levelRole   // layout if it follows from a skip list's links
-	balanceRole // layout if it follows from a binary tree's links
+	// indexRole is for a number that may be an element's position in a heap.
+	indexRole
+	// bucketRole is for the buckets or hashes of a hash table. They are layout if the twins' hash seeds differ.
+	bucketRole
+	// levelRole is for a number that may be the level of a skip list or of its node.
+	levelRole
+	// balanceRole is for a number that may be the height, size or color of a binary tree's node.
+	balanceRole
 )
 
-// shapeOf returns the shape of t. It depends on the fields that are local, which are the same for all states of a
-// module.
+// shapeOf returns the shape of t, which it caches in t. The shape depends on the local fields, so those must be the
+// same for all states that share t.
 func (sc *shapeClassifier) shapeOf(t *goType) *shape {
 	if t.shape != nil {
 		return t.shape
 	}
 
+	// The shape is cached before it is complete, since the calls below read it, and may lead back to t.
 	t.shape = &shape{heap: sc.isHeap(t), generator: library.Of(t.pkg).Kind == library.Random}
 	if t.kind == reflect.Struct && t.at != 0 {
 		t.shape.own = sc.declared.isOwn(t) || slices.Contains(sc.program.own, importPath(t.pkg))
@@ -96,8 +108,9 @@ func (sc *shapeClassifier) roleOf(t *goType, field string) role {
 
 // ownRolesOf is rolesOf for a struct of the user's.
 //
-// Its names only select candidates for the structure to confirm, so an unusual name errs towards a violation. Buckets
-// are the exception: any list beside a value of hash/maphash may count as such, which errs towards a warning.
+// A field's name only selects a candidate for the structure to confirm. A field with an unusual name is data, which may
+// cause a false violation. Buckets are the exception: any list in a struct with a value of hash/maphash may count as
+// buckets, and a difference in it then causes only a warning.
 func (sc *shapeClassifier) ownRolesOf(t *goType) map[string]role {
 	inSkipList := sc.leadsToTower(t, 1)
 	hasSeed := sc.types.anyField(t, 0, func(f structField) bool {
@@ -130,7 +143,7 @@ func (sc *shapeClassifier) ownRolesOf(t *goType) map[string]role {
 // rolesOf returns the roles of the fields of the struct t.
 //
 // A library's containers keep seeds and scratch pointers that follow from no structure, so there the usual name of a
-// field is enough. That errs towards a warning if such a field holds data.
+// field is enough. If such a field holds data, its difference causes only a warning.
 func (sc *shapeClassifier) rolesOf(t *goType) map[string]role {
 	if t.shape.own {
 		return sc.ownRolesOf(t)
@@ -165,8 +178,9 @@ func (sc *shapeClassifier) rolesOf(t *goType) map[string]role {
 	return roles
 }
 
-// mayBeBuckets reports whether a list may be the buckets of a hash table, whose order follows the seed. Any list of
-// other elements than numbers and strings may. If the seeds differ, all of it is layout, which errs towards a warning.
+// mayBeBuckets reports whether a list may be the buckets of a hash table, whose order follows the seed. That holds for
+// any list whose elements are neither numbers nor strings. If the seeds differ, the whole list is layout, so a real
+// difference in it causes only a warning.
 func (sc *shapeClassifier) mayBeBuckets(list *goType) bool {
 	elem := sc.types.elem(list)
 	return !isNumber(elem) && elem.kind != reflect.String

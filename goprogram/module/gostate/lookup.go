@@ -17,7 +17,8 @@ type Summary struct {
 // Lookup returns the value at a path, or nil if the state has none there.
 func (s *State) Lookup(path string, o Options) (*Summary, error) { return s.LookupFrom(nil, path, o) }
 
-// LookupFrom is like Lookup for a path of the state other, whose version may have renamed fields. other may be nil.
+// LookupFrom is like Lookup for a path that was written for the state other. That state may be of a version in which
+// fields have other names. other may be nil.
 func (s *State) LookupFrom(other *State, path string, o Options) (found *Summary, err error) {
 	parsed, err := parsePath(path)
 	if err != nil {
@@ -40,9 +41,12 @@ func (s *State) LookupFrom(other *State, path string, o Options) (found *Summary
 	return found, errors.Join(failed, err)
 }
 
+// zeroTexts has the texts of the leaves that are zero values.
 var zeroTexts = []string{"nil", "0", "false", "0s", "time.Time{}", "(0+0i)"}
 
+// isZeroView reports whether w is the zero value of its type.
 func (vw *viewer) isZeroView(w view) bool {
+	// An interface, pointer, slice or map that is not nil is not zero, whatever it holds.
 	if w.boxed || w.pointee != (extent{}) || w.storage != (extent{}) {
 		return false
 	}
@@ -56,7 +60,7 @@ func (vw *viewer) isZeroView(w view) bool {
 		return isZero
 	case recordForm:
 		return !slices.ContainsFunc(w.fields, func(f namedValue) bool { return !vw.isZeroView(vw.view(f.value)) })
-	case listForm, tableForm:
+	case listForm, mapForm:
 		for key, elem := range w.each {
 			if key.t != nil || !vw.isZeroView(vw.view(elem)) {
 				return false

@@ -7,36 +7,40 @@ import (
 	"slices"
 )
 
-// This file decides which entries and elements of two states correspond. Pairs are always compared in full, so a poor
-// match can make a difference look larger, but never hides one.
+// This file decides which map entries and list elements of two states correspond. Addresses differ between states, so
+// items are matched by the hashes of their texts. Matched items are always compared in full, so a poor match can make a
+// difference look larger, but never hides one.
 
-// matcher collects the items of one state's lists and tables, and hashes their texts, so that a comparison can pair
+// matcher collects the items of one state's lists and maps, and hashes their texts, so that a comparison can pair
 // them with the other state's.
 type matcher struct {
 	mem    *reader
 	format *formatter
 }
 
-// collected has the items of a list or table, in 16 bytes each.
+// collected has the items of a list or map, in 16 bytes each. In a list, keyType is nil.
 type collected struct {
 	keyType, elemType *goType
 	items             []collectedItem
 }
 
 type collectedItem struct {
-	hash      uint64 // of the key's text, or of the beginning of the element's
-	key, elem uint32 // addresses
+	// hash is the hash of an entry's key, or of the beginning of an element's text. It is 0 until it is computed.
+	hash uint64
+	// key and elem are addresses.
+	key, elem uint32
 }
 
 func (c collected) key(i int) value  { return value{c.keyType, uint64(c.items[i].key)} }
 func (c collected) elem(i int) value { return value{c.elemType, uint64(c.items[i].elem)} }
 
-// part returns the items from first up to end, and from all from first on. Both share their hashes with c.
+// part returns the items from first up to end. The result shares its hashes with c.
 func (c collected) part(first, end int) collected {
 	c.items = c.items[first:end]
 	return c
 }
 
+// from is like part for all items from first on.
 func (c collected) from(first int) collected { return c.part(first, len(c.items)) }
 
 // elementLimits bound the part of an element by which it is recognized.
@@ -45,7 +49,8 @@ var elementLimits = inlineLimits{values: 32, items: 4, bytes: 64}
 // tieLimits bound the part of an entry that tells it from others with the same key text.
 var tieLimits = inlineLimits{values: 4096, items: 4096, bytes: 64}
 
-// matchText returns a value as one line, without the fields that an upgrade may lose.
+// matchText returns the text by which an item is matched: its value on one line, without the fields that an upgrade may
+// lose.
 func (fm *formatter) matchText(v value, limits inlineLimits) string {
 	outer := fm.views.matching
 	fm.views.matching = true
@@ -75,7 +80,7 @@ func (m *matcher) collect(w view) (c collected) {
 	return c
 }
 
-// sortByKeys sorts a table's entries by the hashes of their keys.
+// sortByKeys sorts a map's entries by the hashes of their keys.
 func (m *matcher) sortByKeys(c collected) {
 	for i := range c.items {
 		c.items[i].hash = hashOf(m.format.matchText(c.key(i), keyLimits))
@@ -91,14 +96,15 @@ func (m *matcher) elementHash(c collected, i int) uint64 {
 	return c.items[i].hash
 }
 
-// compareTables joins two tables by their keys.
-func (c *comparison) compareTables(before, after view) {
+// compareMaps compares two maps by a merge join on the hashes of their keys.
+func (c *comparison) compareMaps(before, after view) {
 	a, b := c.a.matcher.collect(before), c.b.matcher.collect(after)
 	c.dropIdentical(&a, &b)
 	c.a.matcher.sortByKeys(a)
 	c.b.matcher.sortByKeys(b)
 
-	// The changes come in the order of hashes, so the limit leaves an arbitrary but repeatable choice of them.
+	// The changes are found in the order of hashes, so Options.Values leaves an arbitrary but repeatable choice of
+	// them.
 	first := len(c.changes.List)
 	var groups []changedEntry
 	for i, j := 0, 0; i < len(a.items) || j < len(b.items); {
@@ -121,6 +127,7 @@ func (c *comparison) compareTables(before, after view) {
 		}
 	}
 
+	// The listed changes are then put into the order of their keys, for the reader.
 	slices.SortStableFunc(groups, func(x, y changedEntry) int { return compareKeys(x.key, y.key) })
 	c.changes.List = c.changes.List[:first]
 	for _, g := range groups {
@@ -138,10 +145,11 @@ type changedEntry struct {
 type keyedEntry struct {
 	entry
 	keyValue value
-	// If other entries have the same key text, keyHash and elemHash cover more of the entry. ambiguous is set if even
-	// those are the same.
+	// keyHash and elemHash are 0, unless other entries have the same hash of their keys. They then cover more of the
+	// key and the element, up to tieLimits.
 	keyHash, elemHash uint64
-	ambiguous         bool
+	// ambiguous is set if another entry has the same key text, keyHash and elemHash.
+	ambiguous bool
 }
 
 // takeEntries returns the entries from *next on that have the given hash, and advances *next. There is more than one if
@@ -156,6 +164,7 @@ func (m *matcher) takeEntries(c *collected, next *int, hash uint64) (entries []k
 		return entries
 	}
 
+	// Longer texts break the ties, so that both states have these entries in the same order.
 	for i := range entries {
 		e := &entries[i]
 		e.keyHash = hashOf(m.format.matchText(e.keyValue, tieLimits))
@@ -173,7 +182,8 @@ func (m *matcher) takeEntries(c *collected, next *int, hash uint64) (entries []k
 	return entries
 }
 
-// compareFirstEntries compares the entry with the lowest key of two sorted lists, and returns the others.
+// compareFirstEntries takes the entry with the lowest key from two sorted lists. It compares the two entries if both
+// lists have that key, and otherwise reports a removal or an addition. It returns the key and the remaining entries.
 func (c *comparison) compareFirstEntries(left, right []keyedEntry) (key string, _, _ []keyedEntry) {
 	var order int
 	switch {
@@ -199,19 +209,20 @@ func (c *comparison) compareFirstEntries(left, right []keyedEntry) (key string, 
 	return right[0].key, left[1:], right[1:]
 }
 
-// compareEntries compares two entries whose keys read alike.
+// compareEntries compares two entries whose keys have the same text.
 func (c *comparison) compareEntries(before, after keyedEntry) {
 	outer, depth := c.scope, len(c.path)
 	defer func() { c.scope, c.path = outer, c.path[:depth] }()
 	if before.ambiguous && after.ambiguous {
-		c.leaveOut("which of its equal keys is which")
-		c.scope.unpaired, c.scope.guessed = true, true
+		c.markOpaque("which of its equal keys is which")
+		c.scope.ignoresSharing, c.scope.ambiguous = true, true
 	}
 
 	step := pathStep{format: &c.b.format, key: after.keyValue}
 	c.compareItems(step, before.elem, after.elem)
 
-	// The text of a key may be cut short, and does not say what a pointer shares.
+	// Composite keys are compared too: their texts may be cut short, and do not show which objects their pointers
+	// share.
 	if kind := after.keyValue.t.kind; kind != reflect.String && scalarSizes[kind] == 0 {
 		c.path = append(c.path, step)
 		c.compareItems(pathStep{name: keyStep}, before.keyValue, after.keyValue)
@@ -224,11 +235,13 @@ const keyStep = "(key)"
 // lookahead is how far compareLists searches for the end of a run of changed elements, on each side.
 const lookahead = 256
 
-// compareLists goes through two lists in step. Where their elements differ, it skips to the nearest equal pair.
+// compareLists compares two lists like a line diff, so that an insertion is one change. It goes through both in step,
+// and where their elements differ, it skips to the nearest matching pair.
 func (c *comparison) compareLists(before, after view) {
 	a, b := c.a.matcher.collect(before), c.b.matcher.collect(after)
 	compareElements := func(i, j int) {
 		step := pathStep{index: j}
+		// A program may point to the element of a linked list, so the elements take part in the check of sharing.
 		if before.linked && after.linked {
 			c.path = append(c.path, step)
 			c.pair(extentOf(a.elemType, a.elem(i).at, 1), extentOf(b.elemType, b.elem(j).at, 1))
@@ -237,16 +250,18 @@ func (c *comparison) compareLists(before, after view) {
 		c.compareItems(step, a.elem(i), b.elem(j))
 	}
 
-	// An upgrade moves no element, so lists of one length need no alignment. Those of twins read best without.
+	// An upgrade moves no element, so lists of equal length are compared by position. For twins, that too gives the
+	// clearest report.
 	isAligned := (c.upgrade || c.twins != nil) && len(a.items) == len(b.items)
 
-	// The common end is set aside first, so that a run of any length before it is found.
+	// The common prefix and suffix are found first. A single inserted or removed run is then found even if it is longer
+	// than lookahead.
 	endA, endB := len(a.items), len(b.items)
 	start := 0
-	for start < min(endA, endB) && (isAligned || c.beginAlike(a.from(start), b.from(start))) {
+	for start < min(endA, endB) && (isAligned || c.headsMatch(a.from(start), b.from(start))) {
 		start++
 	}
-	for endA > start && endB > start && c.beginAlike(a.from(endA-1), b.from(endB-1)) {
+	for endA > start && endB > start && c.headsMatch(a.from(endA-1), b.from(endB-1)) {
 		endA--
 		endB--
 	}
@@ -280,24 +295,25 @@ func (c *comparison) compareLists(before, after view) {
 	advance(len(a.items)-endA, len(b.items)-endB)
 }
 
-// beginAlike reports whether the first elements of two lists read alike.
-func (c *comparison) beginAlike(a, b collected) bool {
+// headsMatch reports whether the first elements of two lists are identical, or have the same hash.
+func (c *comparison) headsMatch(a, b collected) bool {
 	return c.shortcut.isIdentical(a.elem(0), b.elem(0)) ||
 		c.a.matcher.elementHash(a, 0) == c.b.matcher.elementHash(b, 0)
 }
 
-// nearestMatch returns the fewest elements to skip in a and b until they begin alike. If it finds no match, it skips as
-// many in both as it has searched.
+// nearestMatch returns the fewest elements to skip in a and in b until their first elements match. If it finds no
+// match, it skips as many in both as it has searched.
 func (c *comparison) nearestMatch(a, b collected) (n, m int) {
 	lenA, lenB := len(a.items), len(b.items)
-	if c.beginAlike(a, b) {
+	if c.headsMatch(a, b) {
 		return 0, 0
 	}
 	// If the lists go on in step, one element has changed, even if its new value also occurs nearby.
-	if lenA == lenB && (lenA == 1 || c.beginAlike(a.from(1), b.from(1))) {
+	if lenA == lenB && (lenA == 1 || c.headsMatch(a.from(1), b.from(1))) {
 		return 1, 1
 	}
 
+	// Both lists are searched at the same pace, so the first hash that occurs in both is the nearest match.
 	firstInA, firstInB := map[uint64]int{}, map[uint64]int{}
 	for k := range min(max(lenA, lenB), lookahead) {
 		c.a.mem.spend(pageSteps)

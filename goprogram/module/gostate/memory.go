@@ -23,7 +23,7 @@ type Memory struct {
 // The reader's functions return plain values, and panic with one of these types. catchUnreadable and catchFailure
 // recover them.
 type (
-	// unreadable says why one value cannot be read. Others may still be readable.
+	// unreadable says why one value cannot be read. Other values may still be readable.
 	unreadable string
 	// failure ends the whole operation.
 	failure struct{ err error }
@@ -47,7 +47,7 @@ func catchUnreadable(read func()) (reason unreadable) {
 	return ""
 }
 
-// catchFailure calls read, and returns what stopped it.
+// catchFailure calls read, and returns the failure or the unreadable value that stopped it, or nil.
 func catchFailure(read func()) (err error) {
 	defer func() {
 		switch p := recover().(type) {
@@ -64,25 +64,29 @@ func catchFailure(read func()) (err error) {
 	return nil
 }
 
-// maxPages is the size of a Go program's address space.
+// maxPages is the size of a Go program's address space, in pages.
 const maxPages = 1 << 32 / PageSize
 
-// cachedPages is the size of a reader's cache: 32 MiB, if all are used.
+// cachedPages is the size of a reader's cache, in pages: 32 MiB, if all are used.
 const cachedPages = 8192
 
 // reader reads a Memory through a direct-mapped cache, and counts its work.
 type reader struct {
 	memory Memory
-	cache  map[uint64]*cachedPage // by page number modulo cachedPages
-	// kept, unless it is nil, replaces the cache (see Options.KeepPages). peerKept is that of the other state in a
-	// comparison. Both are by page number, and their pages never change.
-	kept, peerKept [][]byte
+	// cache has the recently read pages, by page number modulo cachedPages.
+	cache map[uint64]*cachedPage
+	// kept has all pages that were read, by page number. It replaces cache with Options.KeepPages, and is otherwise
+	// nil. Its pages never change.
+	kept [][]byte
+	// peerKept is the other state's kept in a comparison, or nil.
+	peerKept [][]byte
 	// spare is a buffer for the next kept page, or nil.
 	spare []byte
 	// last is the page of the previous read, or nil.
-	last       []byte
+	last []byte
+	// lastNumber is the number of that page.
 	lastNumber uint64
-	// steps is the work that the running operation may still do.
+	// steps is the work that the running operation may still do, in the unit of Options.Steps.
 	steps int64
 }
 
@@ -105,7 +109,7 @@ func (r *reader) begin(steps int64, keepPages bool) {
 
 func (r *reader) size() uint64 { return r.memory.Pages * PageSize }
 
-// spend counts n steps of work.
+// spend counts n steps of work. It ends the operation with ErrTooLarge if the steps are used up.
 func (r *reader) spend(n uint64) {
 	if r.steps -= int64(min(n, 1<<40)); r.steps < 0 {
 		panic(failure{ErrTooLarge})
@@ -119,8 +123,8 @@ func (r *reader) check(at, count, size uint64) {
 	}
 }
 
-// rest returns the bytes from an address to the end of its page. They are valid until the next read.
-func (r *reader) rest(at uint64) []byte {
+// restOfPage returns the bytes from an address to the end of its page. They are valid until the next read.
+func (r *reader) restOfPage(at uint64) []byte {
 	r.spend(1)
 	number := at / PageSize
 	if r.last != nil && r.lastNumber == number {
@@ -183,7 +187,7 @@ func (r *reader) keptPage(number uint64) []byte {
 func (r *reader) chunks(at, n uint64, visit func([]byte)) {
 	r.check(at, n, 1)
 	for n > 0 {
-		chunk := r.rest(at)
+		chunk := r.restOfPage(at)
 		chunk = chunk[:min(n, uint64(len(chunk)))]
 		r.spend(uint64(len(chunk)) / 64)
 		visit(chunk)
@@ -201,8 +205,8 @@ func (r *reader) bytes(at, n uint64) (b []byte) {
 // uint reads an unsigned integer of up to 8 bytes.
 func (r *reader) uint(at, size uint64) uint64 {
 	var word [8]byte
-	if n := copy(word[:size], r.rest(at)); uint64(n) < size {
-		copy(word[n:size], r.rest(at+uint64(n)))
+	if n := copy(word[:size], r.restOfPage(at)); uint64(n) < size {
+		copy(word[n:size], r.restOfPage(at+uint64(n)))
 	}
 	return binary.LittleEndian.Uint64(word[:])
 }
@@ -219,7 +223,8 @@ func (r *reader) float(at, size uint64) float64 {
 	return math.Float64frombits(r.word(at))
 }
 
-// integer returns the value of a number or a bool. Any other bits of a float only make a formula fail.
+// integer returns the value of an integer or a bool. For a float it returns the bits, which only make a formula of
+// derived.go fail.
 func (r *reader) integer(v value) int64 {
 	size := min(v.t.size, wordSize)
 	n := r.uint(v.at, size)

@@ -13,15 +13,18 @@ func (e *PathError) Error() string { return e.Text }
 
 func pathError(format string, args ...any) error { return &PathError{fmt.Sprintf(format, args...)} }
 
-// parsedPath is a path's labels, and the position that a last step [N:] selects.
+// parsedPath is a path such as leases["L"][20:], split into its steps.
 type parsedPath struct {
+	// labels has the field name, key or index of each step, without dots and brackets.
 	labels []string
-	from   int
+	// from is the N of a last step [N:], or 0.
+	from int
 }
 
 // maxPosition bounds the N of [N:]. A memory has no more bytes.
 const maxPosition = 1 << 32
 
+// parsePath splits a path into its steps. The error is a *PathError.
 func parsePath(path string) (p parsedPath, err error) {
 	for rest := strings.TrimPrefix(strings.TrimSpace(path), "."); rest != ""; {
 		var label string

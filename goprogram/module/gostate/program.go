@@ -27,18 +27,28 @@ var (
 	ErrTooLarge = errors.New("the state is too large to read in one step: name a part of it")
 )
 
-// Program describes the module of a Go package.
+// Program describes a module that was built from a Go package. It has the facts from the module's custom sections that
+// are needed to read its memory.
 type Program struct {
-	version  string   // of Go
-	packages []string // the import paths outside the standard library
-	release  goversion.Release
-	hash     uint64 // of the module, within this process
+	// version is the version of Go that built the module.
+	version string
+	// packages has the import paths of the module's packages outside the standard library.
+	packages []string
+	// release has the memory layouts that depend on the version of Go.
+	release goversion.Release
+	// hash identifies the module within this process. Programs with equal hashes have their types at equal addresses.
+	hash uint64
 
-	// own has the import paths of the user's packages, and dropped the names in their //lockstep:drop directives.
-	own, dropped []string
-	droppedIn    map[string][]string // the names that apply to one package only, by its path
-	renames      []metadata.Rename
-	enums        hints.Enums
+	// own has the import paths of the user's packages. The last is the built package.
+	own []string
+	// dropped has the names in the //lockstep:drop directives that apply to all packages.
+	dropped []string
+	// droppedIn has the names in the //lockstep:drop directives that apply to one package, by its import path.
+	droppedIn map[string][]string
+	// renames has the fields whose tags give a former name.
+	renames []metadata.Rename
+	// enums has the names of the constants of integer types.
+	enums hints.Enums
 	// stateVersion is the number of //lockstep:version. It is 1 for a module that does not record it.
 	stateVersion int
 }
@@ -74,12 +84,13 @@ func ReadProgram(module []byte) (*Program, error) {
 
 var moduleSeed = maphash.MakeSeed()
 
-// HasDeclarations reports whether the module says which losses it accepts. Those of release 0.5.0 and earlier do not.
+// HasDeclarations reports whether the module says which losses it accepts. Modules of release 0.5.0 and earlier do not.
 func (p *Program) HasDeclarations() bool { return p.own != nil }
 
 // maxModule bounds a decompressed module, in bytes.
 const maxModule = 1 << 30
 
+// gunzip decompresses a module, or returns it as it is if it is not gzipped.
 func gunzip(module []byte) []byte {
 	compressed, err := gzip.NewReader(bytes.NewReader(module))
 	if err != nil {
@@ -123,7 +134,7 @@ func DoubtfulGetters(module []byte) []string {
 	return slices.DeleteFunc(withheld, func(export string) bool { return !slices.Contains(machine.Getters, export) })
 }
 
-// cutSized splits off the bytes that follow a length.
+// cutSized splits b after a varint length and that many bytes, and returns those bytes as sized.
 func cutSized(b []byte) (sized, rest []byte, ok bool) {
 	n, width := binary.Uvarint(b)
 	if width <= 0 || n > uint64(len(b)-width) {

@@ -6,6 +6,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
+// This file reads the trees of hashicorp/go-immutable-radix, and the databases of hashicorp/go-memdb, which consist of
+// such trees. Both read as maps, since their nodes would mean nothing to a user.
+
 // stringType reads the header of a []byte as a string.
 var stringType = &goType{kind: reflect.String, size: 2 * wordSize, name: "string", pointers: true}
 
@@ -13,14 +16,14 @@ func isRadixTree(t *goType) bool {
 	return t.is(library.ImmutableRadix, "root", "size") || t.is(library.ImmutableRadix+"/v2", "root", "size")
 }
 
-// radixTree returns the view of a tree of go-immutable-radix: a table of its keys and values.
-func (r *containerReader) radixTree(tree value) view {
+// radixTreeView returns the view of a tree of go-immutable-radix: a map of its keys to its values.
+func (r *containerReader) radixTreeView(tree value) view {
 	root := r.types.pointee(r.types.mustField(tree, "root", reflect.Pointer))
 	size := r.mem.word(r.types.mustField(tree, "size", reflect.Int).at)
 	r.mem.check(0, size, wordSize)
 
-	// A tree is as deep as its keys are long, so this takes no recursion.
-	return view{form: tableForm, each: func(yield func(key, elem value) bool) {
+	// A tree is as deep as its keys are long, so this walk uses its own stack in place of recursion.
+	return view{form: mapForm, each: func(yield func(key, elem value) bool) {
 		var found, nodes uint64
 		for pending := []uint64{root.at}; len(pending) > 0 && root.at != 0; {
 			node := value{root.t, pending[len(pending)-1]}
@@ -54,24 +57,25 @@ func (r *containerReader) radixTree(tree value) view {
 	}}
 }
 
-// memDB returns the view of a database of go-memdb: a table of its indexes, each a table of its rows.
-func (r *containerReader) memDB(db value) view {
+// memDBView returns the view of a database of go-memdb: a map of its indexes, each a map of its rows.
+func (r *containerReader) memDBView(db value) view {
 	root := r.mem.word(r.types.mustField(db, "root", reflect.UnsafePointer).at)
 	if root == 0 {
 		return leaf("nil")
 	}
 
-	w := r.radixTree(value{r.indexType(root), root})
+	w := r.radixTreeView(value{r.indexType(root), root})
 	w.isDatabase = true
 	w.unshown = []namedValue{{"schema", r.types.mustField(db, "schema", reflect.Pointer)},
 		{"primary", r.types.mustField(db, "primary", reflect.Bool)}}
 	return w
 }
 
-// indexType returns the type of a database's root, which an unsafe.Pointer hides. The root's values have the same type,
-// and there is always one, so this descends to the first.
+// indexType returns the type of the radix tree at a database's root, which an unsafe.Pointer hides. That tree's values
+// are the indexes, which are trees of the same type in interfaces. There is always an index, so this descends to the
+// first leaf, and takes the type of its value.
 func (r *containerReader) indexType(root uint64) *goType {
-	const nodeLeaf, nodeEdges, edgeNode, leafValue = 8, 40, 8, 32
+	const nodeLeaf, nodeEdges, edgeNode, leafValue = 8, 40, 8, 32 // offsets in the library's structs
 	node := r.mem.word(root)
 	for range maxTreeDepth * maxTreeDepth {
 		entry := r.mem.word(node + nodeLeaf)

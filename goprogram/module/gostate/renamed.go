@@ -18,8 +18,8 @@ func (r *typeReader) formerNames(t *goType) map[string][]string {
 	if t == nil || t.at == 0 {
 		return nil
 	}
-	if t.former != nil {
-		return t.former
+	if t.formerNames != nil {
+		return t.formerNames
 	}
 
 	former := map[string][]string{}
@@ -29,18 +29,18 @@ func (r *typeReader) formerNames(t *goType) map[string][]string {
 			former[f.name] = strings.Split(strings.NewReplacer("was=", "", " ", "").Replace(list), ",")
 		}
 	}
-	t.former = former
+	t.formerNames = former
 	return former
 }
 
-// renamesFrom returns the names that the fields of the record w have in the record earlier, where a tag of w's says
-// that they differ.
+// renamesFrom maps each field of the record w that a tag has renamed to its name in the record earlier. A former name
+// counts only if earlier has it and lacks the new name, and w no longer has it.
 func (r *typeReader) renamesFrom(earlier, w view) (earlierNames map[string]string) {
 	has := func(record view, name string) bool {
 		return slices.ContainsFunc(record.fields, func(f namedValue) bool { return f.name == name })
 	}
 
-	for name, former := range r.formerNames(w.plain) {
+	for name, former := range r.formerNames(w.plainType) {
 		i := slices.IndexFunc(former, func(old string) bool { return has(earlier, old) })
 		if i < 0 || has(earlier, name) || has(w, former[i]) {
 			continue
@@ -53,13 +53,13 @@ func (r *typeReader) renamesFrom(earlier, w view) (earlierNames map[string]strin
 	return earlierNames
 }
 
-// renamedFields returns the names in after of the fields that have another one in before. Outside an upgrade, either
-// state may be the later one.
+// renamedFields maps the name of each renamed field in before to its name in after. Outside an upgrade, either state
+// may be of the later version.
 func (c *comparison) renamedFields(before, after view) map[string]string {
 	if c.a.renames.peer == nil {
 		return nil
 	}
-	if len(c.a.types.formerNames(before.plain))+len(c.b.types.formerNames(after.plain)) == 0 {
+	if len(c.a.types.formerNames(before.plainType))+len(c.b.types.formerNames(after.plainType)) == 0 {
 		return nil
 	}
 
@@ -105,10 +105,11 @@ func commonNames(renames []metadata.Rename) map[string]string {
 	return common
 }
 
-// Entries and elements are matched by their texts. Between two versions, those must depend neither on the order of a
+// Entries and elements are matched by their texts. Between two versions, a text must depend neither on the order of a
 // struct's fields, nor on their renames.
 
-// matchLabel returns the name of a field in a text.
+// matchLabel returns the name of a field in a text. Within matchText, a renamed field has the same name in both
+// versions.
 func (fm *formatter) matchLabel(name string) string {
 	if !fm.views.matching || fm.renames.peer == nil {
 		return name
@@ -116,7 +117,8 @@ func (fm *formatter) matchLabel(name string) string {
 	return cmp.Or(fm.renames.commonNames[name], name)
 }
 
-// inMatchOrder returns the fields in their order in a text.
+// inMatchOrder returns the fields in their order in a text. Within matchText between two versions, they are sorted by
+// name.
 func (fm *formatter) inMatchOrder(fields []namedValue) []namedValue {
 	if !fm.views.matching || fm.renames.peer == nil {
 		return fields
@@ -126,7 +128,7 @@ func (fm *formatter) inMatchOrder(fields []namedValue) []namedValue {
 	})
 }
 
-// otherNames returns the names that a field in a path may have in s, if the path was written for its peer.
+// otherNames returns the names that a field may have in this version, if its path was written for the peer.
 //
 // The peer's types are not at hand, so a tag in any struct counts. A path that is found is shown with the real names.
 func (rt *renameTable) otherNames(name string) (names []string) {

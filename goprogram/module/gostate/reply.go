@@ -6,7 +6,10 @@ import (
 	"slices"
 )
 
-// replyType is the type of the value by which a module for twins shows the results of its last call.
+// This file compares the replies that twins have given to the same call. A module that is built for twins keeps the Go
+// results of its last call in a package variable, so they are compared like a state.
+
+// replyType is the dynamic type of the package variable that holds those results.
 const replyType = "*twin.keptReply"
 
 // FindReply prepares CompareReplies, for s and the states that are reopened from it.
@@ -25,6 +28,7 @@ func CompareReplies(a, b *State, t TwinOptions, o Options) (TwinChanges, error) 
 	rules := newTwinRules(t)
 	rules.replaced = map[reference]view{}
 
+	// A comparison starts at the roots, so the replies take their place meanwhile.
 	rootA, rootB := a.root, b.root
 	defer func() { a.root, b.root = rootA, rootB }()
 	err := catchFailure(func() {
@@ -36,7 +40,8 @@ func CompareReplies(a, b *State, t TwinOptions, o Options) (TwinChanges, error) 
 	return rules.compare(a, b, o)
 }
 
-// readReply returns a struct with the kept results as its field reply. It adds their errors and the state to replaced.
+// readReply returns a synthetic struct whose only field, reply, has the kept results. It adds to replaced the views
+// that stand for the results' errors and for the state.
 func (s *State) readReply(replaced map[reference]view) value {
 	s.begin(Options{})
 	kept := s.types.pointee(s.types.dynamic(value{anyType, s.replyAt}))
@@ -52,7 +57,8 @@ func (s *State) readReply(replaced map[reference]view) value {
 	return value{&goType{kind: reflect.Struct, size: results.t.size, pointers: true, fields: fields}, results.at}
 }
 
-// reference is the two words of an interface. A pointer has those of an interface that holds it.
+// reference identifies the value in an interface, by the interface's two words. A pointer has the same reference as an
+// interface that holds it.
 type reference struct {
 	mem          *reader
 	typeAt, data uint64
@@ -83,10 +89,10 @@ type Member struct {
 	name   string
 }
 
-// isPrivate reports whether a struct of the user's sends some of its fields to clients, but not this one.
+// isPrivate reports whether a struct of the user's sends some of its fields to clients, but not the named field.
 //
-// The server's encoder is not known, so this assumes the rules of encoding/json. It errs towards a warning if the
-// server sends the field in another way.
+// The server's encoder is not known, so this assumes the rules of encoding/json. If the server sends the field in
+// another way, its difference causes only a warning.
 func (sc *shapeClassifier) isPrivate(t *goType, field string) bool {
 	if t == nil || t.at == 0 || !sc.shapeOf(t).own {
 		return false

@@ -5,11 +5,13 @@ import "strings"
 // route describes the pointers and interfaces that lead to a value. A view does not show them, but a program can tell
 // a nil pointer from a pointer to nil, and two types that have one name.
 type route struct {
-	pointers    uint8  // those that are not nil
-	dynamicType uint32 // the address of the type in the last interface, or 0
+	// pointers is the number of non-nil pointers that were followed.
+	pointers uint8
+	// dynamicType is the address of the type in the last interface, or 0.
+	dynamicType uint32
 }
 
-// compareRoutes reports a change, and returns true, if two values would read alike although their routes differ.
+// compareRoutes reports a change, and returns true, if two values have the same text although their routes differ.
 func (c *comparison) compareRoutes(before, after *view) bool {
 	// Few codecs keep these differences, so a restored twin may have them.
 	isRestored := c.twins != nil && c.twins.Restored
@@ -17,18 +19,20 @@ func (c *comparison) compareRoutes(before, after *view) bool {
 		return false
 	}
 
+	// For twins, routes count only between two nil values.
 	bothNil := before.text == "nil" && after.text == "nil"
 	if c.twins != nil && !bothNil {
 		return false
 	}
 
+	// The report must show a difference, so the texts get the pointers or a note.
 	var old, now view
 	switch {
-	case before.route.pointers != after.route.pointers && c.readAlike(before, after):
+	case before.route.pointers != after.route.pointers && c.haveSameText(before, after):
 		old, now = c.a.format.withPointers(*before), c.b.format.withPointers(*after)
-	case c.haveOtherTypes(before.route, after.route) && c.readAlike(before, after):
+	case c.haveOtherTypes(before.route, after.route) && c.haveSameText(before, after):
 		old, now = *before, *after
-		now.state = "another type"
+		now.status = "another type"
 	default:
 		return false
 	}
@@ -36,7 +40,7 @@ func (c *comparison) compareRoutes(before, after *view) bool {
 	return true
 }
 
-func (c *comparison) readAlike(before, after *view) bool {
+func (c *comparison) haveSameText(before, after *view) bool {
 	return c.a.format.inlineView(*before, changeLimits) == c.b.format.inlineView(*after, changeLimits)
 }
 

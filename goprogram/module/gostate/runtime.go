@@ -17,6 +17,7 @@ type sections struct {
 	staticEnd uint64
 }
 
+// isStatic reports whether an address is aligned, and lies among the program's constants, types or package variables.
 func (s *sections) isStatic(at uint64) bool {
 	return at >= min(s.readOnly, s.typesBase) && at < s.staticEnd && at%wordSize == 0
 }
@@ -46,14 +47,17 @@ func (r *runtimeReader) isInHeap(at uint64) bool {
 	return at >= r.sections.staticEnd && at < r.mem.size()
 }
 
-// findModuleData returns the address of the runtime's moduledata. That begins with the addresses of the header of the
-// function table, and of the functions' names.
+// findModuleData returns the address of the runtime's moduledata. It finds the header of the function table by its
+// magic number, and then the moduledata by its first two words: the addresses of that header and of the functions'
+// names.
 func (r *runtimeReader) findModuleData() uint64 {
 	const (
-		magic       = "\xf1\xff\xff\xff\x00\x00\x01\x08" // an abi.PCLnTabMagic, padding, and sizes of opcodes and pointers
+		// magic is an abi.PCLnTabMagic, padding, and the sizes of opcodes and pointers.
+		magic       = "\xf1\xff\xff\xff\x00\x00\x01\x08"
 		namesOffset = 32
 	)
-	// A library's constant may equal the magic, and comes first.
+
+	// A library's constant may equal the magic and come first, so each occurrence is tried.
 	for header := r.mem.search(0, []byte(magic)); header != 0; header = r.mem.search(header+wordSize, []byte(magic)) {
 		start := binary.LittleEndian.AppendUint64(nil, header)
 		start = binary.LittleEndian.AppendUint64(start, header+r.mem.word(header+namesOffset))
@@ -72,7 +76,7 @@ const staticBytes = 256 << 20
 func (r *reader) search(from uint64, pattern []byte) uint64 {
 	end := min(r.size(), staticBytes)
 	for at := from; at+uint64(len(pattern)) <= end; {
-		rest := r.rest(at)
+		rest := r.restOfPage(at)
 		i := bytes.Index(rest, pattern[:wordSize]) // an aligned word lies within one page
 		if i < 0 {
 			at += uint64(len(rest))

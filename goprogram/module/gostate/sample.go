@@ -7,67 +7,95 @@ import (
 	"strings"
 )
 
+// This file samples the values in a state, so that a dry run can generate calls with realistic arguments, such as the
+// ID of an order that exists.
+
 // Scalar is a number, text or other single value of a state.
 type Scalar struct {
-	// Name is that of the nearest field, and Type that of the Go type without its package.
-	Name, Type string
-	// Text is the contents of a string or of bytes, or else the value as its owner writes it. Constants are numbers.
+	// Name is the name of the nearest enclosing field.
+	Name string
+	// Type is the name of the Go type, without its package.
+	Type string
+	// Text is the contents of a string or of bytes, or else the value in its usual notation. Constants are numbers.
 	Text string
-	// IsString is set for strings and bytes, and IsKey for a key or a part of one.
-	IsString, IsKey bool
+	// IsString is set for strings and bytes.
+	IsString bool
+	// IsKey is set for a map's key, or a part of a key.
+	IsKey bool
 }
 
-// Row is values that belong together: those of one entry or element, and the keys that lead to it. A list or map among
-// them counts as its length.
+// Row is a record: the scalars of one map entry or list element, and the keys that lead to it. A nested list or map
+// counts as its length, and its items are records of their own.
 type Row []Scalar
 
 const (
-	// sampledItems bounds the items that are read of one container, and sampledPerField those of all at one field.
-	sampledItems, sampledPerField = 10_000, 20_000
-	sampleSteps                   = 200_000_000
-	// rareValues is the number of distinct values of each field whose rows are preferred.
+	// sampledItems bounds the items that are read of one container.
+	sampledItems = 10_000
+	// sampledPerField bounds the items that are read of all containers in the same field.
+	sampledPerField = 20_000
+	// sampleSteps is Options.Steps for a sample.
+	sampleSteps = 200_000_000
+	// rareValues is the number of distinct values of each field whose first records are preferred.
 	rareValues = 12
-	// These bound a row.
-	rowScalars, rowDepth, scalarBytes = 64, 24, 1024
+	// recordScalars bounds the scalars of a record.
+	recordScalars = 64
+	// recordDepth bounds the nesting of structs within a record.
+	recordDepth = 24
+	// scalarBytes is the length of the longest string that is sampled.
+	scalarBytes = 1024
 )
 
-// sampler is a running Rows.
+// sampler is the state of a call of Rows. It reads the program's state breadth first.
 type sampler struct {
 	mem   *reader
 	views *viewer
 
-	limit   int
+	// limit is the number of records that the caller wants.
+	limit int
+	// pending is the queue of the items that are yet to be read.
 	pending []sampledItem
+	// entered has the shared objects that were read.
 	entered map[identity]bool
-	// queued and kept count the items and the rows of each container's field.
-	queued, kept map[string]int
-	// values has the first distinct values of each scalar's field.
+	// queued counts the queued items of each field that holds containers.
+	queued map[string]int
+	// kept counts the records of each such field. Rare records have counters of their own.
+	kept map[string]int
+	// values has the first distinct values of each field that holds scalars.
 	values map[string][]string
 
-	// These describe the current row.
-	row    Row
+	// record is the record that is being read.
+	record Row
+	// isRare is set if that record has added a value to values.
 	isRare bool
 }
 
 // sampledItem is an entry or element that is yet to be read.
 type sampledItem struct {
-	at        samplePlace
+	at sampleSite
+	// outerKeys has the keys of the enclosing map entries.
 	outerKeys Row
+	// key has a nil type, except for a map's entry.
 	key, elem value
-	index     int
+	// index is the item's position in its container, or -1 for the root and for a linked node.
+	index int
 }
 
-// samplePlace says where a value lies.
-type samplePlace struct {
-	owner, name string // the nearest field, and the type that has it
-	depth       int    // within the row
-	isKey       bool
+// sampleSite says where in the program's types a value lies.
+type sampleSite struct {
+	// owner is the name of the type that has the nearest enclosing field.
+	owner string
+	// name is the name of that field.
+	name string
+	// depth is the number of enclosing structs within the record.
+	depth int
+	// isKey is set inside a map's key.
+	isKey bool
 }
 
-func (p samplePlace) field() string { return p.owner + "." + p.name }
+func (p sampleSite) field() string { return p.owner + "." + p.name }
 
-// Rows returns a sample of at most limit rows, as material for arguments. The containers take turns. Rows that bring a
-// new value to a field come first, so that one cancelled order among thousands is in the sample.
+// Rows returns a sample of at most limit records, as material for arguments. The containers take turns. Records that
+// bring a new value to a field come first, so that one cancelled order among thousands is in the sample.
 //
 // Unlike other results, the sample depends on the order of maps.
 func (s *State) Rows(limit int) ([]Row, error) {
@@ -75,10 +103,10 @@ func (s *State) Rows(limit int) ([]Row, error) {
 	p := &sampler{mem: &s.mem, views: &s.views, limit: limit, pending: []sampledItem{{elem: s.root, index: -1}},
 		entered: map[identity]bool{}, queued: map[string]int{}, kept: map[string]int{}, values: map[string][]string{}}
 
-	var ranked []rankedRow
+	var ranked []rankedRecord
 	err := catchFailure(func() {
 		for ; len(p.pending) > 0; p.pending = p.pending[1:] {
-			if r, isKept := p.readRow(p.pending[0]); isKept {
+			if r, isKept := p.readRecord(p.pending[0]); isKept {
 				ranked = append(ranked, r)
 			}
 		}
@@ -87,43 +115,45 @@ func (s *State) Rows(limit int) ([]Row, error) {
 		return nil, err
 	}
 
-	slices.SortStableFunc(ranked, func(a, b rankedRow) int { return cmp.Compare(a.rank, b.rank) })
+	// A rank counts the records of one field, so sorting by rank interleaves the containers.
+	slices.SortStableFunc(ranked, func(a, b rankedRecord) int { return cmp.Compare(a.rank, b.rank) })
 	rows := make([]Row, min(len(ranked), limit))
 	for i := range rows {
-		rows[i] = ranked[i].row
+		rows[i] = ranked[i].record
 	}
 	return rows, nil
 }
 
-type rankedRow struct {
-	row  Row
-	rank int
+type rankedRecord struct {
+	record Row
+	rank   int
 }
 
-func (p *sampler) readRow(item sampledItem) (_ rankedRow, isKept bool) {
-	p.row = slices.Clone(item.outerKeys)
+// readRecord reads an item as a record, and ranks it. isKept is false if the item's field already has enough records.
+func (p *sampler) readRecord(item sampledItem) (_ rankedRecord, isKept bool) {
+	p.record = slices.Clone(item.outerKeys)
 	p.isRare = false
-	_ = catchUnreadable(func() { // a part of a row is as useful
+	_ = catchUnreadable(func() { // a partial record is still useful
 		if item.key.t != nil {
-			p.read(item.key, samplePlace{owner: item.at.owner + keyStep, name: item.at.name, isKey: true})
+			p.read(item.key, sampleSite{owner: item.at.owner + keyStep, name: item.at.name, isKey: true})
 		}
 		p.read(item.elem, item.at)
 	})
 	if item.key.t == nil && item.index >= 0 {
-		p.row = append(p.row, Scalar{Name: "index", Type: "int", Text: strconv.Itoa(item.index)})
+		p.record = append(p.record, Scalar{Name: "index", Type: "int", Text: strconv.Itoa(item.index)})
 	}
 
-	// Rare rows are counted apart, and rank before all others.
+	// Rare records are counted apart, and rank before all others.
 	counter, first := item.at.field(), 0
 	if p.isRare {
 		counter, first = counter+" rare", -p.limit
 	}
 	p.kept[counter]++
-	return rankedRow{p.row, first + p.kept[counter]}, p.kept[counter] <= p.limit
+	return rankedRecord{p.record, first + p.kept[counter]}, p.kept[counter] <= p.limit
 }
 
-// read adds the scalars of v to the current row, and queues the items of its containers.
-func (p *sampler) read(v value, at samplePlace) {
+// read adds the scalars of v to the current record, and queues the items of its containers.
+func (p *sampler) read(v value, at sampleSite) {
 	w := p.views.view(v)
 	if w.familiar != "" && w.form != leafForm {
 		p.add(at, Scalar{Type: w.typeName, Text: w.familiar, IsString: true})
@@ -139,18 +169,18 @@ func (p *sampler) read(v value, at samplePlace) {
 			p.add(at, Scalar{Type: w.typeName, Text: string(p.mem.bytes(w.data, w.length)), IsString: true})
 		}
 	case recordForm:
-		if w.familiar == "" && at.depth < rowDepth {
+		if w.familiar == "" && at.depth < recordDepth {
 			p.readFields(v, w, at)
 		}
-	case listForm, tableForm:
+	case listForm, mapForm:
 		if p.enter(w) {
 			p.queueItems(w, at)
 		}
 	}
 }
 
-func (p *sampler) readFields(v value, w view, at samplePlace) {
-	// A link to another node of a tree or list begins another row.
+func (p *sampler) readFields(v value, w view, at sampleSite) {
+	// A link to another node of a tree or list begins another record.
 	if at.depth > 0 && w.typeName == at.owner {
 		if !p.entered[w.identity] {
 			p.queue(sampledItem{at: at, elem: v, index: -1})
@@ -160,7 +190,7 @@ func (p *sampler) readFields(v value, w view, at samplePlace) {
 
 	if p.enter(w) {
 		for _, f := range w.fields {
-			p.read(f.value, samplePlace{owner: w.typeName, name: f.name, depth: at.depth + 1, isKey: at.isKey})
+			p.read(f.value, sampleSite{owner: w.typeName, name: f.name, depth: at.depth + 1, isKey: at.isKey})
 		}
 	}
 }
@@ -174,8 +204,9 @@ func (p *sampler) enter(w view) bool {
 	return isFirst
 }
 
-func (p *sampler) queueItems(w view, at samplePlace) {
-	keys := slices.DeleteFunc(slices.Clone(p.row), func(s Scalar) bool { return !s.IsKey })
+// queueItems queues the items of a list or map, and adds their number to the current record.
+func (p *sampler) queueItems(w view, at sampleSite) {
+	keys := slices.DeleteFunc(slices.Clone(p.record), func(s Scalar) bool { return !s.IsKey })
 	n := 0
 	for key, elem := range w.each {
 		p.queue(sampledItem{at: at, outerKeys: keys, key: key, elem: elem, index: n})
@@ -183,7 +214,7 @@ func (p *sampler) queueItems(w view, at samplePlace) {
 			break
 		}
 	}
-	p.add(samplePlace{owner: at.field(), name: "count"}, Scalar{Type: "int", Text: strconv.Itoa(n)})
+	p.add(sampleSite{owner: at.field(), name: "count"}, Scalar{Type: "int", Text: strconv.Itoa(n)})
 }
 
 func (p *sampler) queue(item sampledItem) {
@@ -194,7 +225,8 @@ func (p *sampler) queue(item sampledItem) {
 	}
 }
 
-func (p *sampler) add(at samplePlace, s Scalar) {
+// add appends a scalar to the current record, and marks the record as rare if the value is new to its field.
+func (p *sampler) add(at sampleSite, s Scalar) {
 	if known := p.values[at.field()]; len(known) < rareValues && !slices.Contains(known, s.Text) {
 		p.values[at.field()] = append(known, s.Text)
 		p.isRare = true
@@ -203,7 +235,7 @@ func (p *sampler) add(at samplePlace, s Scalar) {
 	s.Name = at.name
 	s.IsKey = at.isKey
 	s.Type = s.Type[strings.LastIndexAny(s.Type, ".*")+1:]
-	if len(p.row) < rowScalars {
-		p.row = append(p.row, s)
+	if len(p.record) < recordScalars {
+		p.record = append(p.record, s)
 	}
 }

@@ -26,6 +26,7 @@ type scalarFormatter struct {
 	day time.Time
 }
 
+// scalar formats a bool or a number as Go would. A time.Duration has its unit.
 func (sf *scalarFormatter) scalar(v value) string {
 	size := v.t.size
 	switch kind := v.t.kind; {
@@ -34,6 +35,7 @@ func (sf *scalarFormatter) scalar(v value) string {
 	case v.t.name == "time.Duration" && sf.types.packageOf(v.t) == "time":
 		return time.Duration(sf.mem.word(v.at)).String()
 	case kind <= reflect.Int64:
+		// The two shifts extend the sign.
 		unused := 64 - 8*size
 		return strconv.FormatInt(int64(sf.mem.uint(v.at, size)<<unused)>>unused, 10)
 	case kind <= reflect.Uintptr:
@@ -118,6 +120,7 @@ func (sf *scalarFormatter) timeText(v value) string {
 // maxDecimalWords bounds the big.Int that is converted to decimal, which takes more than linear time.
 const maxDecimalWords = 64
 
+// bigInt formats a big.Int in decimal, or as its size and hash if it is very large.
 func (sf *scalarFormatter) bigInt(v value) string {
 	abs := sf.types.mustField(v, "abs", reflect.Slice)
 	data, words := sf.mem.word(abs.at), sf.mem.word(abs.at+wordSize)
@@ -130,6 +133,7 @@ func (sf *scalarFormatter) bigInt(v value) string {
 		return sign + "<number of " + sf.summary(data, words*wordSize) + ">"
 	}
 
+	// The magnitude is little-endian, and SetBytes takes big-endian bytes.
 	digits := sf.mem.bytes(data, words*wordSize)
 	slices.Reverse(digits)
 	return sign + new(big.Int).SetBytes(digits).String()

@@ -16,10 +16,10 @@ type Options struct {
 	Steps int64
 	// Day makes the times of that day in UTC read without their date.
 	Day time.Time
-	// Familiar makes enums, decimals, UUIDs and network addresses read as their owner writes them. It is for people: the
+	// Familiar makes enums, decimals, UUIDs and network addresses read in their usual notation. It is for people: the
 	// values in JSON are those without it.
 	Familiar bool
-	// ByField prepares Changes.Groups. No field's changes then keep another's out of the list.
+	// ByField prepares Changes.Groups. Each group then has its first changes in the list, even beyond Values.
 	ByField bool
 	// KeepPages fetches each page once, and keeps it until the State's next operation. Otherwise 32 MiB are cached, and
 	// in a larger state nearly every pointer costs a fetch, since a map's entries are not visited by address.
@@ -33,7 +33,8 @@ const (
 	defaultSteps  = 2_000_000_000
 )
 
-// The value that a path names shows more than the values within it.
+// These limits of Show apply to each node. The value that the path names shows more items and bytes than the inner
+// values do.
 const (
 	shownItems, shownInnerItems = 100, 20
 	shownBytes, shownInnerBytes = 4096, 200
@@ -53,13 +54,18 @@ type Node struct {
 	// SameAs replaces the children of an object that is shown at another path.
 	SameAs   *string `json:"same_as,omitempty"`
 	Children []*Node `json:"children,omitempty"`
-	// More counts the children or bytes that are left out, and MorePath shows them.
-	More     uint64 `json:"more,omitempty"`
+	// More counts the children or bytes that are left out.
+	More uint64 `json:"more,omitempty"`
+	// MorePath is the path at which Show continues with them.
 	MorePath string `json:"more_path,omitempty"`
 
+	// label is the node's field name, index or key in its parent.
 	label string
-	view  view // until it is expanded; then only its form and type remain
-	from  int  // the position of the first child or byte
+	// view is the node's value. Once the node is expanded, only its form and type remain.
+	view view
+	// from is the position of the first child or byte that is shown.
+	from int
+	// depth is the number of steps from the value that the path names.
 	depth int
 }
 
@@ -83,8 +89,8 @@ func (s *State) Show(path string, o Options) (root *Node, err error) {
 	return root, nil
 }
 
-// expandAll goes breadth first. A large first field then cannot use up the limit before the others appear, and a shared
-// object is shown at its shortest path.
+// expandAll fills in root, and gives it at most limit descendants. It goes breadth first. A large first field then
+// cannot use up the limit before the others appear, and a shared object is shown at its shortest path.
 func (fm *formatter) expandAll(root *Node, limit int) {
 	left := limit
 	shownAt := map[identity]string{}
@@ -93,7 +99,7 @@ func (fm *formatter) expandAll(root *Node, limit int) {
 		n := queue[0]
 		w := n.view
 		n.view = view{form: w.form, typeName: w.typeName, boxed: w.boxed}
-		n.Type, n.Kind, n.State = w.typeName, kindNames[w.form], w.state
+		n.Type, n.Kind, n.State = w.typeName, kindNames[w.form], w.status
 
 		path, isShown := shownAt[w.identity]
 		switch {
@@ -117,8 +123,9 @@ func (fm *formatter) expandAll(root *Node, limit int) {
 }
 
 var kindNames = map[form]string{leafForm: "value", stringForm: "value", hiddenForm: "value", recordForm: "struct",
-	listForm: "list", tableForm: "map"}
+	listForm: "list", mapForm: "map"}
 
+// expandString gives n the text of a string, or as much of it as is shown.
 func (fm *formatter) expandString(n *Node, w view) {
 	limit := uint64(shownInnerBytes)
 	if n.depth == 0 {
@@ -138,7 +145,7 @@ func (fm *formatter) expandChildren(n *Node, w view, left int) {
 	switch {
 	case n.depth >= shownDepth:
 		limit = 0
-	case w.form == recordForm && n.depth > 0 && shownFields(w) > left: // a part of a struct would mislead
+	case w.form == recordForm && n.depth > 0 && shownFields(w) > left: // a struct with missing fields would mislead
 		limit = 0
 	case w.form == recordForm:
 		limit = len(w.fields)

@@ -7,10 +7,14 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
+// A skip list chooses the height of each node at random, so twins with the same elements have different links. A node's
+// "tower" is its list of links, one for each level. The lowest links visit all elements in order, so this file reduces
+// each tower to its lowest link.
+
 // isTower reports whether a field is a list of links to nodes that have a field of the same type.
 //
 // The children of a tree have such a type too, so the name must suggest a skip list, and lowestLink checks the links.
-// A tower with an unusual name is compared in full, which errs towards a violation.
+// A tower with an unusual name is compared in full, which may cause a false violation.
 func (sc *shapeClassifier) isTower(name string, t *goType) bool {
 	isList := t.kind == reflect.Slice || t.kind == reflect.Array
 	sameType := func(f structField) bool { return f.typeAt == t.at }
@@ -24,23 +28,24 @@ func (sc *shapeClassifier) leadsToTower(t *goType, depth int) bool {
 	})
 }
 
-// lowestLink returns the first link of a tower. It returns the tower itself if another link leads to a node that the
-// first does not, as in a trie or a graph.
+// lowestLink returns the first link of a tower. It returns the tower itself if a higher link leads to a node that the
+// chain of lowest links does not reach. The struct is then no skip list, but perhaps a trie or a graph.
 func (tv *twinViewer) lowestLink(tower value) value {
 	links := tv.linksOf(tower)
 	if len(links) == 0 {
 		return tower
 	}
 
+	// ahead has the targets of the higher links that the walk along the lowest level has not met yet.
 	ahead := map[uint64]bool{}
 	for _, link := range links[1:] {
-		ahead[tv.towerBehind(link, tower.t, 4)] = true
+		ahead[tv.nextTower(link, tower.t, 4)] = true
 	}
 	delete(ahead, 0)
 
 	seen := map[uint64]bool{0: true}
 	for next := links; len(ahead) > 0 && len(next) > 0; {
-		at := tv.towerBehind(next[0], tower.t, 4)
+		at := tv.nextTower(next[0], tower.t, 4)
 		if seen[at] {
 			break
 		}
@@ -54,6 +59,7 @@ func (tv *twinViewer) lowestLink(tower value) value {
 	return links[0]
 }
 
+// linksOf returns the elements of a tower, or of any other slice or array.
 func (tv *twinViewer) linksOf(tower value) (links []value) {
 	if w := tv.views.plainView(tower); w.each != nil {
 		for _, link := range w.each {
@@ -63,8 +69,9 @@ func (tv *twinViewer) linksOf(tower value) (links []value) {
 	return links
 }
 
-// towerBehind returns the address of the tower in the node that a link points to, or 0.
-func (tv *twinViewer) towerBehind(link value, tower *goType, depth int) uint64 {
+// nextTower returns the address of the tower in the node that a link points to, or 0. A link may be a struct around the
+// pointer, and a node may hold its tower in an inner struct, so it descends up to depth fields.
+func (tv *twinViewer) nextTower(link value, tower *goType, depth int) uint64 {
 	if link.t.kind == reflect.Pointer {
 		link = tv.types.pointee(link)
 	}
@@ -78,7 +85,7 @@ func (tv *twinViewer) towerBehind(link value, tower *goType, depth int) uint64 {
 	for _, f := range link.t.fields {
 		field := value{tv.types.typeAt(f.typeAt), link.at + f.offset}
 		if tv.types.anyField(field.t, 1, func(f structField) bool { return f.typeAt == tower.at }) {
-			return tv.towerBehind(field, tower, depth-1)
+			return tv.nextTower(field, tower, depth-1)
 		}
 	}
 	return 0

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// slogValue returns the view of a slog.Value. The type in its field any says what its field num means.
+// slogValue returns the view of a slog.Value, which is a tagged union. The dynamic type of its field any says what its
+// field num holds: the bits of a scalar, the length of a string or group, or a time in nanoseconds.
 func (lv *libraryViewer) slogValue(v value) view {
 	num, boxed := lv.types.mustField(v, "num", reflect.Uint64), lv.types.mustField(v, "any", reflect.Interface)
 	n := lv.mem.word(num.at)
@@ -23,7 +24,7 @@ func (lv *libraryViewer) slogValue(v value) view {
 	case "slog.stringptr":
 		return lv.containers.stringView(lv.mem.word(tag.at), n)
 	case "slog.groupptr":
-		w := lv.containers.elements(lv.types.elem(tag.t), lv.mem.word(tag.at), n)
+		w := lv.containers.elementsView(lv.types.elem(tag.t), lv.mem.word(tag.at), n)
 		w.identity = identity{uint32(v.at), uint32(v.t.at)}
 		return w
 	case "slog.timeLocation":
@@ -39,9 +40,12 @@ func (lv *libraryViewer) slogValue(v value) view {
 	if n != 0 { // a representation of a later version of Go
 		return opaqueLeaf(v.t.name, "the contents of its "+v.t.name)
 	}
+
+	// The value is of slog.KindAny or slog.KindLogValuer, and lies in the field any.
 	return view{form: recordForm, fields: []namedValue{{"any", boxed}}}
 }
 
+// slogScalar returns the view of a slog.Value whose field num has the bits of a scalar of the given kind.
 func (sf *scalarFormatter) slogScalar(kind slog.Kind, num value) (w view) {
 	switch n := sf.mem.word(num.at); kind {
 	case slog.KindBool:

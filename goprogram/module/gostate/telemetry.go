@@ -8,8 +8,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// telemetryOf returns the path of the library whose insides the struct t is, or "". Such a struct differs between
-// correct replicas. That of an unknown library is compared, which errs towards a violation.
+// Loggers, metrics and tracers differ between correct replicas, and may start again in an upgrade. This file recognizes
+// their structs. Twins skip them, and an upgrade reports each changed metric as one declared change.
+
+// telemetryOf returns the import path of the library, if the struct t is an internal of a known library that differs
+// between correct replicas. Otherwise it returns "". A struct of an unknown library is compared, which may cause a
+// false violation.
 func (r *typeReader) telemetryOf(t *goType) string {
 	l := library.Of(importPath(r.packageOf(t)))
 	if _, name, _ := strings.Cut(t.name, "."); l.IsLocal(name) {
@@ -18,8 +22,8 @@ func (r *typeReader) telemetryOf(t *goType) string {
 	return ""
 }
 
-// skipsTelemetry reports whether a comparison of twins leaves out the values of t, and notes their library.
-// That errs towards equality if the program keeps data there, as in a counter that it reads back.
+// skipsTelemetry reports whether a comparison of twins leaves out the values of t, and notes their library in the
+// result. If the program keeps data there, as in a counter that it reads back, a difference in that data is missed.
 func (tv *twinViewer) skipsTelemetry(t *goType) bool {
 	var library string
 	switch {
@@ -39,14 +43,15 @@ func (tv *twinViewer) skipsTelemetry(t *goType) bool {
 
 // isMetric reports whether a value is a struct of a library for metrics.
 func (r *declarationReader) isMetric(w *view) bool {
-	if w.plain == nil || w.plain.kind != reflect.Struct || w.plain.at == 0 {
+	if w.plainType == nil || w.plainType.kind != reflect.Struct || w.plainType.at == 0 {
 		return false
 	}
 	isMetric := false
-	_ = catchUnreadable(func() { isMetric = r.declarationsOf(w.plain).metric }) // compareHooked reports a failure
+	_ = catchUnreadable(func() { isMetric = r.declarationsOf(w.plainType).metric }) // compareHooked reports a failure
 	return isMetric
 }
 
+// isMetricType reports whether t is an internal struct of a library for metrics.
 func (r *typeReader) isMetricType(t *goType) bool {
 	return library.MetricsLibraryOf(importPath(r.packageOf(t))) != "" && r.telemetryOf(t) != ""
 }
@@ -57,13 +62,13 @@ func (c *comparison) compareMetrics(before, after view) {
 	differs := false
 	outer := c.scope
 	c.scope.declared = Metric
-	c.scope.unpaired = true
+	c.scope.ignoresSharing = true
 	c.scope.differs = &differs
 	c.compare(before, after)
 
 	c.scope.differs = nil
 	if differs {
-		c.report(&view{text: "<" + before.plain.name + ">"}, &view{text: "<new>"})
+		c.report(&view{text: "<" + before.plainType.name + ">"}, &view{text: "<new>"})
 	}
 	c.scope = outer
 }

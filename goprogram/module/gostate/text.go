@@ -21,7 +21,7 @@ type formatter struct {
 // impliedTypes are the types that a literal in an interface has without saying so.
 var impliedTypes = map[string]bool{"bool": true, "int": true, "string": true}
 
-// withType returns the text of a leaf or string, with its type if only the value tells that.
+// withType returns the text of a leaf or string. For a value in an interface it adds the type, as in uint16(7).
 func withType(w view, text string) string {
 	if !w.boxed || impliedTypes[w.typeName] || strings.HasPrefix(text, "<") {
 		return text
@@ -31,25 +31,29 @@ func withType(w view, text string) string {
 
 // inlineLimits bound a value that is written on one line.
 type inlineLimits struct {
-	values int    // in all
-	items  int    // of one list or table
-	bytes  uint64 // of one string
-	from   uint64 // the first byte of a string that is shown
+	// values bounds the number of values in the whole line.
+	values int
+	// items bounds the items of one list or map.
+	items int
+	// bytes bounds the bytes of one string.
+	bytes uint64
+	// from is the offset of the first byte of a string that is shown.
+	from uint64
 }
 
 var (
-	// keyLimits are those of a map's keys, which must nearly always be whole: they are part of paths.
+	// keyLimits apply to a map's keys. They are generous, since a key is a part of paths and should be whole.
 	keyLimits = inlineLimits{values: 256, items: 64, bytes: 1024}
-	// changeLimits are those of the values in a Change.
+	// changeLimits apply to the values in a Change.
 	changeLimits = inlineLimits{values: 24, items: 6, bytes: 80}
 )
 
-// inliner writes a value on one line. What exceeds its limits reads as "…".
+// inliner writes a value on one line. The parts beyond its limits read as "…".
 type inliner struct {
 	format *formatter
 	limits inlineLimits
 	out    strings.Builder
-	open   []identity // the objects that are being written
+	open   []identity // the enclosing objects, to detect cycles
 }
 
 // inline returns v as one line.
@@ -57,6 +61,7 @@ func (fm *formatter) inline(v value, limits inlineLimits) string {
 	return fm.inlineView(fm.views.view(v), limits)
 }
 
+// inlineView is like inline for a view.
 func (fm *formatter) inlineView(w view, limits inlineLimits) string {
 	// A key can lead to its own map, whose keys would be written in turn.
 	if fm.inlining >= maxInlining {
@@ -75,11 +80,12 @@ const maxInlining = 4
 
 func (in *inliner) write(w view) {
 	in.writeValue(w)
-	if w.state != "" {
-		in.out.WriteString(" (" + w.state + ")")
+	if w.status != "" {
+		in.out.WriteString(" (" + w.status + ")")
 	}
 }
 
+// writeValue writes w without its status. Each value that it writes uses up one of limits.values.
 func (in *inliner) writeValue(w view) {
 	in.limits.values--
 	if w.familiar != "" {
@@ -106,6 +112,7 @@ func (in *inliner) writeValue(w view) {
 		return
 	}
 
+	// The remaining forms have items, which may lead back to an enclosing object.
 	for _, id := range in.open {
 		if id == w.identity && id != (identity{}) {
 			in.out.WriteString("<cycle>")

@@ -9,55 +9,59 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// TwinOptions say what may differ between two instances of one module that have received the same calls.
+// TwinOptions say what may differ between twins: two instances of one module that have received the same calls, but
+// differ in map order, random numbers or the clock.
 type TwinOptions struct {
-	// Local has the fields that are not compared, unless WithLocal is set. It must be the same for all comparisons of a
-	// state, and of those that are reopened from it.
-	Local     []metadata.Field
+	// Local has the fields that //lockstep:local excuses. It must be the same for all comparisons of a state, and of
+	// the states that are reopened from it.
+	Local []metadata.Field
+	// WithLocal is set if the fields in Local are compared all the same.
 	WithLocal bool
-	// Rehashed is set if the seeds of hash/maphash differ, and so the buckets of the program's own hash tables.
+	// Rehashed is set if the seeds of hash/maphash differ, and so the buckets of the program's hash tables do.
 	Rehashed bool
 	// Restored is set if one state was decoded from a snapshot of the other. Two forms of one value are then layout.
 	Restored bool
-	// LocalOffset is that of time.Local in the second state. In the first it is 0, as in any module.
+	// LocalOffset is the offset of time.Local from UTC in the second state. In the first it is 0, as in any module.
 	LocalOffset time.Duration
 	// NoSignals leaves out channels, sync.WaitGroup and sync.Once. In a raft.FSM, they coordinate one process.
 	NoSignals bool
-	// Unordered makes the order within every slice layout.
+	// Unordered is set if the order of the elements counts as layout in every slice.
 	Unordered bool
 	// Ignored has further fields that are not compared.
 	Ignored []Member
 	// Skipped has fields, as Change.Field names them, whose changes are left out with those of their elements.
 	Skipped []string
 	// Excuses, unless it is nil, reports whether to leave out a change in a field or a package variable, as
-	// Change.Field names it. It is asked only about those that differ.
+	// Change.Field names it. It is called only for fields and variables that differ.
 	Excuses func(field string) bool
-	// ExcusesIn is like Excuses for each named struct around a change, with the part of the field that lies in it.
+	// ExcusesIn is like Excuses, but is called for each named struct around a change. It gets the struct's name, and
+	// the rest of the field's path from that struct on.
 	ExcusesIn func(typeName, field string) bool
 	// IsLatent, unless it is nil, reports whether the changes in a field go to TwinChanges.Latent, and nowhere else.
 	IsLatent func(field string) bool
 }
 
-// TwinChanges are the differences between twins.
+// TwinChanges are the differences between twins. They tell data from layout: the internal arrangement of a container,
+// such as the shape of a tree, which may differ between correct replicas (layout.go).
 type TwinChanges struct {
 	Changes
-	// LayoutOnly is set if there are changes, but none in an element or its order (layout.go).
+	// LayoutOnly is set if there are changes, but all are in layout. The list then has those changes.
 	LayoutOnly bool
 	// LayoutToo is set if there are changes of layout besides those listed.
 	LayoutToo bool
-	// Fields has the fields whose elements differ, also those beyond the end of the list.
+	// Fields has the fields whose data differs, even if their changes did not fit into the list.
 	Fields []ChangedField
 	// Latent has the first change of each shape in each field that TwinOptions.IsLatent selects. Differ ignores them.
 	Latent []Latent
 	// Excused is set if TwinOptions.Excuses or ExcusesIn has left out a change.
 	Excused bool
-	// Private has the private fields (reply.go) on the paths to those elements.
+	// Private has the fields on the paths to the differing data that encoders do not send to clients (reply.go).
 	Private []Member
-	// Public is set if one of them is an error, or if an encoder may show it (exposure.go).
+	// Public is set if a differing value is an error, or if an encoder may show it (exposure.go).
 	Public bool
 	// Guesses has the containers that differ, and whose differences were all taken for layout.
 	Guesses []Guess
-	// Telemetry has the libraries whose insides were left out (telemetry.go).
+	// Telemetry has the libraries whose internal structs were left out (telemetry.go).
 	Telemetry []string
 	// LocalTimes has the fields whose times were taken for equal, although their offsets differ (zone.go).
 	LocalTimes []string
@@ -68,9 +72,9 @@ func (c *TwinChanges) Differ() bool { return len(c.Fields) > 0 }
 
 // ChangedField is a field in which twins differ.
 type ChangedField struct {
-	// Name is as Change.Field.
+	// Name is the field in the notation of Change.Field.
 	Name string
-	// Replaced is set if an element of a list differs from that at its place in the twin, as after a change of order.
+	// Replaced is set if an element of a list differs from the twin's element at its index, as after a reordering.
 	Replaced bool
 	// IsDatabase is set if Name ends at a database or at its rows, and not at one of their fields.
 	IsDatabase bool
@@ -79,35 +83,39 @@ type ChangedField struct {
 // maxChangedFields bounds TwinChanges.Fields and Guesses. Only a recursive type has that many paths.
 const maxChangedFields = 100
 
-// twinRules are the rules of a running CompareTwins.
+// twinRules has the options and the findings of a running CompareTwins, which both of its passes share.
 type twinRules struct {
 	TwinOptions
 	// elementsOnly is set in the second pass, which ignores layout.
 	elementsOnly bool
-	// heaps has those that were seen in either pass, and heapPlaces the indices of their elements.
-	heaps      map[heapElement]bool
-	heapPlaces map[heapElement]int64
-	// replaced has the views of the values in replies that are not compared by their fields (reply.go).
+	// heaps has the priority queues that either pass has seen.
+	heaps map[heapElement]bool
+	// heapIndices has the index of each element of those heaps.
+	heapIndices map[heapElement]int64
+	// replaced has the views of the values in replies that are not compared by their fields (reply.go). It is nil
+	// except in CompareReplies.
 	replaced map[reference]view
-	// found receives the fields, guesses and libraries.
+	// found is the result so far.
 	found TwinChanges
 }
 
-// CompareTwins is like Compare for the whole states of twins. If any element differs, it lists no changes of layout.
+// CompareTwins is like Compare for the whole states of twins. If any data differs, it lists no changes of layout.
 func CompareTwins(a, b *State, t TwinOptions, o Options) (TwinChanges, error) {
 	return newTwinRules(t).compare(a, b, o)
 }
 
 func newTwinRules(t TwinOptions) *twinRules {
-	return &twinRules{TwinOptions: t, heaps: map[heapElement]bool{}, heapPlaces: map[heapElement]int64{}}
+	return &twinRules{TwinOptions: t, heaps: map[heapElement]bool{}, heapIndices: map[heapElement]int64{}}
 }
 
+// compare runs the passes of CompareTwins. The first compares layout too. Only if that finds changes does a second
+// pass, which ignores layout, show whether data differs.
 func (r *twinRules) compare(a, b *State, o Options) (TwinChanges, error) {
 	found := &r.found
 	pass := func() (err error) {
 		c := newComparison(a, b, false)
 		c.twins = r
-		found.Changes, err = c.complete(nil, o)
+		found.Changes, err = c.compareAll(nil, o)
 		return err
 	}
 	if err := pass(); err != nil || len(found.List) == 0 {
@@ -119,6 +127,8 @@ func (r *twinRules) compare(a, b *State, o Options) (TwinChanges, error) {
 	r.elementsOnly = true
 	err := pass()
 	found.Steps += all.Steps
+
+	// A container whose data differs is reported for that data, so nothing was guessed about it.
 	found.Guesses = slices.DeleteFunc(found.Guesses, func(g Guess) bool {
 		coversLatent := func(l Latent) bool { return g.covers(ChangedField{Name: l.Field}) }
 		return slices.ContainsFunc(found.Fields, g.covers) || slices.ContainsFunc(found.Latent, coversLatent)
@@ -144,8 +154,9 @@ func (c *comparison) noteTwinChange(before, after *view) {
 	}
 
 	c.twins.notePrivate(&c.a.shapes, c.path)
-	found.Public = found.Public || c.scope.exposure != withheld || isError(before) || isError(after)
+	found.Public = found.Public || c.scope.exposure != notExposed || isError(before) || isError(after)
 
+	// Each field is listed once, for all its changes.
 	name := c.fieldText()
 	isElement := func(p pathStep) bool { return p.name == "" && p.format == nil }
 	replaced := before != nil && after != nil && slices.ContainsFunc(c.path[1:], isElement)
@@ -182,8 +193,9 @@ func (c *comparison) isExcused() bool {
 	return byPath || byType
 }
 
-// sameValue reports whether two views are forms of one value, between which an encoding need not distinguish.
-// A program can still tell nil from empty bytes, so this errs towards a warning.
+// sameValue reports whether two views are forms of one value, between which an encoding need not distinguish, such as
+// nil and empty bytes. A program can still tell those apart, but the difference counts as layout, and so causes only a
+// warning.
 func (r *twinRules) sameValue(a, b *view) bool {
 	noBytes := func(w *view) bool { return w.isBytes && w.length == 0 || w.form == leafForm && w.text == "nil" }
 	switch {
@@ -197,10 +209,11 @@ func (r *twinRules) sameValue(a, b *view) bool {
 	return false
 }
 
-// ignoresLayout reports whether this is the second pass of CompareTwins.
+// ignoresLayout reports whether this is the second pass of CompareTwins. r may be nil.
 func (r *twinRules) ignoresLayout() bool { return r != nil && r.elementsOnly }
 
-// variablesType is the type of the value by which a module for twins shows its package variables.
+// variablesType is the dynamic type of the variable in which a module that is built for twins lists its package
+// variables.
 const variablesType = "*[]state.Variable"
 
 // CompareVariables is like CompareTwins for the user's package variables, except those that //lockstep:ignore
@@ -209,9 +222,11 @@ func CompareVariables(a, b *State, t TwinOptions, o Options) (changes []Change, 
 	var before, after []namedValue
 	err = catchFailure(func() { before, after = a.variables(), b.variables() })
 
+	// Excuses is asked about whole variables below. The paths within a variable do not have its name.
 	excuses := t.Excuses
 	t.Excuses, t.ExcusesIn = nil, nil
 
+	// A comparison starts at the roots, so each variable takes their place in turn.
 	rootA, rootB := a.root, b.root
 	defer func() { a.root, b.root = rootA, rootB }()
 	for i := 0; i < min(len(before), len(after)) && err == nil; i++ {
@@ -224,6 +239,7 @@ func CompareVariables(a, b *State, t TwinOptions, o Options) (changes []Change, 
 		if found.Differ() && excuses != nil && excuses(name) {
 			continue
 		}
+
 		for _, c := range found.List {
 			if c.Path != "" && c.Path[0] != '[' {
 				c.Path = "." + c.Path

@@ -9,7 +9,7 @@ import (
 )
 
 // twinViewer returns views for a comparison of twins. They omit the fields that may differ between correct replicas.
-// In the second pass they also omit layout, so that a heap, a tree or a skip list reads as its elements.
+// In the second pass they also omit layout (layout.go), so that a heap, a tree or a skip list reads as its elements.
 type twinViewer struct {
 	mem        *reader
 	types      *typeReader
@@ -30,10 +30,11 @@ func (tv *twinViewer) twinView(v value) view {
 	}
 
 	w := tv.views.plainView(v)
-	w.plain = v.t
+	w.plainType = v.t
 	if w.form != recordForm {
 		return w
 	}
+
 	if h := tv.shapes.shapeOf(v.t).heapField; h != nil {
 		tv.exposeHeap(w.fields, h)
 	}
@@ -47,7 +48,8 @@ func (tv *twinViewer) twinView(v value) view {
 	return w
 }
 
-// containerView returns the view of a heap, a binary tree or a generator of random numbers, if layout is ignored.
+// containerView returns the view of a heap, a binary tree or a random number generator without its layout. ok is false
+// for other values, and in the first pass, which only records the heaps.
 func (tv *twinViewer) containerView(v value) (w view, ok bool) {
 	shape := tv.shapes.shapeOf(v.t)
 	if shape.heap {
@@ -66,8 +68,8 @@ func (tv *twinViewer) containerView(v value) (w view, ok bool) {
 	return view{}, false
 }
 
-// removeLayout leaves those fields in the view of the struct v that may hold elements. A skip list's tower becomes its
-// lowest link.
+// removeLayout removes the fields that are layout from w, the view of the struct v. A skip list's tower becomes its
+// lowest link. A number that may be layout stays, with its formulas in w.derived, since the decision needs both twins.
 func (tv *twinViewer) removeLayout(v value, w *view) {
 	shape := tv.shapes.shapeOf(v.t)
 	if shape.bTree != nil {
@@ -82,7 +84,7 @@ func (tv *twinViewer) removeLayout(v value, w *view) {
 
 		switch {
 		case role == layoutRole, isIndex && !shape.own, role == bucketRole && tv.rules.Rehashed:
-		case isCandidate && tv.views.matching: // equal elements must have equal texts
+		case isCandidate && tv.views.matching: // dropped too, since corresponding elements must have equal texts
 		case isCandidate:
 			if w.derived == nil {
 				w.derived = map[string]formulas{}
@@ -99,7 +101,8 @@ func (tv *twinViewer) removeLayout(v value, w *view) {
 }
 
 // isBookkeeping reports whether a library changes a field of t when a value is only copied or encoded.
-// Generated messages lie in any package, so their cache is known only by its name. That errs towards equality.
+// Generated messages lie in any package, so their cache is known only by its name. A user's field with such a
+// name is not compared either.
 func isBookkeeping(t *goType, field string) bool {
 	return strings.HasSuffix(field, "X_sizecache") || // gogo/protobuf, and golang/protobuf before 1.4
 		t.pkg == "github.com/tidwall/btree" && (field == "isoid" || field == "cow")

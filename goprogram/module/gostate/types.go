@@ -23,32 +23,37 @@ type typeReader struct {
 // goType is a type descriptor, without the types that it refers to. Those are read when they are needed, so that a
 // recursive type takes no recursion.
 type goType struct {
-	at   uint64 // the descriptor's address
+	// at is the descriptor's address. It is 0 for a synthetic type, which this package has made up.
+	at   uint64
 	kind reflect.Kind
+	// size is the size of a value, in bytes.
 	size uint64
-	name string // as reflect.Type.String returns it
+	// name is the name as reflect.Type.String returns it.
+	name string
 	// direct is set if an interface holds the value itself, and not its address.
 	direct bool
 	// pointers is set if a value contains pointers.
 	pointers bool
 
-	// A struct has fields. pkg is the import path that qualifies their unexported names, if there are any.
-	pkg    string
+	// pkg is the import path that qualifies a struct's unexported field names, or "" if it has none.
+	pkg string
+	// fields has the fields of a struct.
 	fields []structField
 
-	withPointers []value             // nil until pointerFields needs it
-	shape        *shape              // nil until CompareTwins needs it
-	encodes      *bool               // nil until encodesItself needs it
-	former       map[string][]string // nil until formerNames needs it
+	// These fields cache the results of methods, and are nil until the first call.
+	pointerFields []value             // of typeReader.pointerFields
+	shape         *shape              // of shapeClassifier.shapeOf
+	hasEncoder    *bool               // of typeReader.encodesItself
+	formerNames   map[string][]string // of typeReader.formerNames
 }
 
 type structField struct {
 	name   string
-	typeAt uint64
-	offset uint64
+	typeAt uint64 // the address of the field's type descriptor
+	offset uint64 // in bytes, from the start of the struct
 }
 
-// The offsets in an abi.Type. The words that depend on the kind begin at typeEnd.
+// The offsets of fields in an abi.Type, in bytes. The words that depend on the kind begin at typeEnd.
 const (
 	typePointerBytes = 8
 	typeFlags        = 20
@@ -69,7 +74,7 @@ const (
 	maxFields    = 1 << 14
 )
 
-// scalarSizes has the sizes of the kinds that read without following a pointer.
+// scalarSizes has the size of each kind of bool or number, in bytes.
 var scalarSizes = map[reflect.Kind]uint64{
 	reflect.Bool: 1, reflect.Int8: 1, reflect.Uint8: 1, reflect.Int16: 2, reflect.Uint16: 2,
 	reflect.Int32: 4, reflect.Uint32: 4, reflect.Float32: 4,
@@ -99,6 +104,8 @@ func (r *typeReader) typeAt(at uint64) *goType {
 		direct:   (flags|kind)&flagDirect != 0,
 		pointers: r.mem.word(at+typePointerBytes) != 0,
 	}
+
+	// The address may be a guess or corrupt, so the descriptor must be plausible.
 	size, isScalar := scalarSizes[t.kind]
 	validKind := t.kind > reflect.Invalid && t.kind <= reflect.UnsafePointer
 	if at == 0 || !validKind || isScalar && t.size != size || t.size > 1<<32 {
@@ -108,7 +115,7 @@ func (r *typeReader) typeAt(at uint64) *goType {
 	// A type that package reflect has made at run time has a negative offset, which only the runtime can resolve.
 	t.name = t.kind.String()
 	if offset := int32(r.mem.uint(at+typeName, 4)); offset >= 0 {
-		t.name = r.name(r.sections.typesBase + uint64(offset))
+		t.name = r.readName(r.sections.typesBase + uint64(offset))
 		if flags&flagExtraStar != 0 {
 			t.name = strings.Replace(t.name, "*", "", 1)
 		}
@@ -121,27 +128,32 @@ func (r *typeReader) typeAt(at uint64) *goType {
 	return t
 }
 
-// part returns the i-th word of the part of a descriptor that depends on its kind.
-func (r *typeReader) part(t *goType, i uint64) uint64 { return r.mem.word(t.at + typeEnd + i*wordSize) }
+// kindWord returns the i-th word after the abi.Type, whose meaning depends on the kind. For example, an array has its
+// element type in word 0 and its length in word 2. A map has the types of its key, element and group in words 0 to 2. A
+// struct has its package in word 0, and the slice of its fields from word 1 on.
+func (r *typeReader) kindWord(t *goType, i uint64) uint64 {
+	return r.mem.word(t.at + typeEnd + i*wordSize)
+}
 
 // elem returns the element type of a pointer, array, slice or channel.
-func (r *typeReader) elem(t *goType) *goType { return r.typeAt(r.part(t, 0)) }
+func (r *typeReader) elem(t *goType) *goType { return r.typeAt(r.kindWord(t, 0)) }
 
 // fieldBytes is the size of an abi.StructField: its name, type and offset.
 const fieldBytes = 3 * wordSize
 
+// readFields fills in the package and the fields of the struct t.
 func (r *typeReader) readFields(t *goType) {
-	if pkg := r.part(t, 0); pkg != 0 {
-		t.pkg = r.name(pkg)
+	if pkg := r.kindWord(t, 0); pkg != 0 {
+		t.pkg = r.readName(pkg)
 	}
 
-	first, count := r.part(t, 1), r.part(t, 2)
+	first, count := r.kindWord(t, 1), r.kindWord(t, 2)
 	if count > maxFields {
 		fail("a struct has %d fields", count)
 	}
 	for i := range count {
 		at := first + i*fieldBytes
-		f := structField{name: r.name(r.mem.word(at)), typeAt: r.mem.word(at + wordSize),
+		f := structField{name: r.readName(r.mem.word(at)), typeAt: r.mem.word(at + wordSize),
 			offset: r.mem.word(at + 2*wordSize)}
 		if f.offset > t.size {
 			fail("field %s is outside its struct", f.name)
@@ -150,8 +162,8 @@ func (r *typeReader) readFields(t *goType) {
 	}
 }
 
-// name reads an abi.Name: a byte of flags, a length and the text.
-func (r *typeReader) name(at uint64) string {
+// readName reads an abi.Name: a byte of flags, a length and the text.
+func (r *typeReader) readName(at uint64) string {
 	n, width := binary.Uvarint(r.mem.bytes(at+1, 3))
 	if width <= 0 {
 		fail("no name at %#x", at)
@@ -183,13 +195,13 @@ func (r *typeReader) packageOf(t *goType) string {
 	if offset <= 0 {
 		return ""
 	}
-	return r.name(r.sections.typesBase + uint64(offset))
+	return r.readName(r.sections.typesBase + uint64(offset))
 }
 
 // importPath undoes the linker's escaping of the dots in the last element of a package's path.
 func importPath(pkg string) string { return strings.ReplaceAll(pkg, "%2e", ".") }
 
-// value is a variable in the memory.
+// value is a variable in the program's memory: its type and its address.
 type value struct {
 	t  *goType
 	at uint64
@@ -227,7 +239,7 @@ func (r *typeReader) dynamic(v value) value {
 		return value{}
 	}
 
-	if hasMethods := v.t != anyType && r.part(v.t, 2) > 0; hasMethods {
+	if hasMethods := v.t != anyType && r.kindWord(v.t, 2) > 0; hasMethods {
 		typeAt = r.mem.word(typeAt + wordSize) // the word is an itab
 	}
 	t := r.typeAt(typeAt)

@@ -41,7 +41,8 @@ func isTimer(t *goType) bool {
 	return t.is("time", "C", "initTimer") || t.is("time", "C", "initTicker")
 }
 
-// isHidden reports whether a type holds nothing that a user wants to see: all of package sync, except Map and Once.
+// isHidden reports whether values of t are not shown: the structs of package sync except Map and Once, and the internal
+// state of a protobuf message.
 func isHidden(t *goType) bool {
 	isSync := t.pkg == "sync" || t.pkg == "internal/sync"
 	return isSync && !isOnce(t) && !t.is("sync", "m", "_") && !t.is("sync", "read", "dirty") || isMessageState(t)
@@ -65,7 +66,7 @@ func (vw *viewer) isMessageInternal(name string, field value) bool {
 // isDefaultCost reports whether a field of an item of jellydator/ttlcache holds the function that returns no cost. The
 // library makes one for each item, and an upgrade replaces them through package reflect.
 //
-// It goes by the function's name, and errs towards equality for a function of the user's with such a name.
+// It goes by the function's name, so a user's function with such a name is not compared either.
 func (vw *viewer) isDefaultCost(item *goType, name string, field value) bool {
 	if name != "calculateCost" || item.pkg != "github.com/jellydator/ttlcache/v3" {
 		return false
@@ -74,15 +75,17 @@ func (vw *viewer) isDefaultCost(item *goType, name string, field value) bool {
 	return function == "reflect.makeFuncStub" || strings.Contains(strings.ToLower(function), ".newitem")
 }
 
-// The fields of these packages' structs are machinery. Such a value reads as the name of its type. The fields are
-// compared in the first group. In the second, the program decides what they mean.
+// The fields of these packages' structs mean nothing to a user, so such a struct is shown as the name of its type.
 var (
-	machineryPackages = []string{"context", "log", "log/slog", "time"}
-	opaquePackages    = []string{"internal/abi", "os", "reflect", "runtime"}
+	// comparedPackages has the packages whose fields are still compared.
+	comparedPackages = []string{"context", "log", "log/slog", "time"}
+	// opaquePackages has the packages whose fields cannot be compared, since the running program decides their meaning.
+	// A struct that is not zero is listed in Changes.Opaque.
+	opaquePackages = []string{"internal/abi", "os", "reflect", "runtime"}
 )
 
-// wellKnown returns the view of a struct that reads better as something else.
-func (lv *libraryViewer) wellKnown(v value) (view, bool) {
+// wellKnownView returns the view of v, and true, if v is a struct of a library that reads better than by its fields.
+func (lv *libraryViewer) wellKnownView(v value) (view, bool) {
 	switch t := v.t; {
 	case t.pkg == "":
 		return view{}, false
@@ -102,7 +105,7 @@ func (lv *libraryViewer) wellKnown(v value) (view, bool) {
 		text, _ := lv.readLocation(v)
 		return leaf(text), true
 	case isTimer(t):
-		return lv.runtime.timer(v), true
+		return lv.runtime.timerView(v), true
 	case t.is("math/big", "neg", "abs"):
 		return leaf(lv.scalars.bigInt(v)), true
 	case t.is("math/big", "a", "b"):
@@ -112,32 +115,32 @@ func (lv *libraryViewer) wellKnown(v value) (view, bool) {
 		return lv.views.errorView(lv.types.mustField(v, "s", reflect.String)), true
 	case t.is("fmt", "msg"):
 		w := lv.views.errorView(lv.types.mustField(v, "msg", reflect.String))
-		w.unshown = lv.views.record(v).fields // the errors that it wraps
+		w.unshown = lv.views.structView(v).fields // the errors that it wraps
 		return w, true
 	case t.is("errors", "errs"):
-		return lv.views.direct(lv.types.mustField(v, "errs", reflect.Slice)), true
+		return lv.views.directView(lv.types.mustField(v, "errs", reflect.Slice)), true
 
 	case t.is("log/slog", "num", "any"):
 		return lv.slogValue(v), true
 	case t.is("regexp", "expr", "prog"):
-		w := lv.views.direct(lv.types.mustField(v, "expr", reflect.String))
+		w := lv.views.directView(lv.types.mustField(v, "expr", reflect.String))
 		w.unshown = []namedValue{{"longest", lv.types.mustField(v, "longest", reflect.Bool)}}
 		return w, true
 	case t.is("strings", "addr", "buf"):
-		return lv.containers.unread(lv.types.mustField(v, "buf", reflect.Slice), 0), true
+		return lv.containers.bufferView(lv.types.mustField(v, "buf", reflect.Slice), 0), true
 	case t.is("bytes", "buf", "off", "lastRead"):
 		buffer := lv.types.mustField(v, "buf", reflect.Slice)
-		return lv.containers.unread(buffer, lv.mem.word(lv.types.mustField(v, "off", reflect.Int).at)), true
+		return lv.containers.bufferView(buffer, lv.mem.word(lv.types.mustField(v, "off", reflect.Int).at)), true
 
 	case t.is("sync", "m", "_"):
-		return lv.containers.syncMap(lv.types.mustField(v, "m", reflect.Struct)), true
+		return lv.containers.syncMapView(lv.types.mustField(v, "m", reflect.Struct)), true
 	case t.is("container/list", "root", "len"):
-		return lv.containers.linkedList(v), true
+		return lv.containers.linkedListView(v), true
 	case t.is("container/list", "next", "prev", "list", "Value"): // its neighbours are shown with their list
 		held := lv.types.mustField(v, "Value", reflect.Interface)
 		return view{form: recordForm, fields: []namedValue{{"Value", held}}}, true
 	case t.is("github.com/google/btree", "degree", "length", "root"):
-		w := lv.containers.btree(lv.types.mustField(v, "root", reflect.Pointer))
+		w := lv.containers.googleBTreeView(lv.types.mustField(v, "root", reflect.Pointer))
 		if context := lv.types.pointee(lv.types.mustField(v, "cow", reflect.Pointer)); context.at != 0 {
 			if less, found := lv.types.field(context, "less", reflect.Func); found { // since the tree is generic
 				w.unshown = []namedValue{{"less", less}}
@@ -145,19 +148,20 @@ func (lv *libraryViewer) wellKnown(v value) (view, bool) {
 		}
 		return w, true
 	case isRadixTree(t):
-		return lv.containers.radixTree(v), true
+		return lv.containers.radixTreeView(v), true
 	case t.is(library.MemDB, "schema", "root", "primary"):
-		return lv.containers.memDB(v), true
+		return lv.containers.memDBView(v), true
 
 	case t.is("sync/atomic", "v") && strings.HasSuffix(t.name, ".Bool"):
 		flag := lv.types.mustField(v, "v", reflect.Uint32)
 		return leaf(lv.scalars.scalar(value{&goType{kind: reflect.Bool}, flag.at})), true
 	}
-	return lv.machinery(v)
+	return lv.typeNameView(v)
 }
 
-// machinery returns the view of a struct that reads as the name of its type.
-func (lv *libraryViewer) machinery(v value) (view, bool) {
+// typeNameView returns the view of v, and true, if v is a struct that is shown as the name of its type, such as
+// <os.File>. Some of its contents may still be compared.
+func (lv *libraryViewer) typeNameView(v value) (view, bool) {
 	w := view{form: leafForm}
 	switch t := v.t; {
 	case t.is("reflect", "t"):
@@ -174,8 +178,8 @@ func (lv *libraryViewer) machinery(v value) (view, bool) {
 		if !lv.mem.isZero(v) {
 			w.opaque = "the contents of its " + t.name
 		}
-	case slices.Contains(machineryPackages, t.pkg):
-		w.unshown = lv.views.record(v).fields
+	case slices.Contains(comparedPackages, t.pkg):
+		w.unshown = lv.views.structView(v).fields
 	default:
 		return view{}, false
 	}
@@ -183,8 +187,8 @@ func (lv *libraryViewer) machinery(v value) (view, bool) {
 	return w, true
 }
 
-// templateSources describes the texts from which a set of html/template was parsed. Its trees change when it first
-// runs.
+// templateSources describes the texts from which a set of html/template was parsed. They are compared in place of its
+// parse trees, which change when a template first runs.
 func (lv *libraryViewer) templateSources(template value) string {
 	follow := func(v value, field string) value {
 		if v.at == 0 {
@@ -199,7 +203,7 @@ func (lv *libraryViewer) templateSources(template value) string {
 
 	var sources []string
 	set := lv.containers.mapView(lv.types.mustField(space, "set", reflect.Map))
-	for name, member := range emptyIfNil(set, view{form: tableForm}).each {
+	for name, member := range emptyIfNil(set, view{form: mapForm}).each {
 		if tree := follow(follow(lv.types.pointee(member), "text"), "Tree"); tree.at != 0 {
 			text := lv.types.mustField(tree, "text", reflect.String)
 			sources = append(sources, lv.format.inline(name, changeLimits)+": "+lv.format.inline(text, changeLimits))
@@ -226,8 +230,9 @@ func (r *typeReader) unwrapAtomic(v value) (inner value, ok bool) {
 	return value{r.elem(r.elem(marker)), r.mem.word(inner.at)}, true
 }
 
+// errorView returns the view of an error whose text is the string message.
 func (vw *viewer) errorView(message value) view {
-	w := vw.direct(message)
+	w := vw.directView(message)
 	w.typeName, w.boxed = "error", true
 	return w
 }

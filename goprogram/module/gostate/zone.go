@@ -7,20 +7,21 @@ import (
 	"time"
 )
 
-// zone is the location of a time, as far as twins compare it.
+// zone is the location of a time.Time, as far as twins compare it. The second twin may run with another time.Local, and
+// this file decides which of the resulting differences count.
 type zone struct {
 	kind zoneKind
-	// offset is that of a fixedZone, in seconds.
+	// offset is the offset of a fixedZone from UTC, in seconds.
 	offset int32
 }
 
 type zoneKind uint8
 
 const (
-	noZone    zoneKind = iota // the value is no time
-	fixedZone                 // UTC too
-	localZone
-	changingZone // it has rules, as for daylight saving time
+	noZone       zoneKind = iota // the value is no time
+	fixedZone                    // a constant offset, or UTC
+	localZone                    // time.Local
+	changingZone                 // a zone with several offsets, as for daylight saving time
 )
 
 // readLocation returns the name of a time.Location, which may be nil, with its offset if that is fixed.
@@ -47,9 +48,11 @@ func (lv *libraryViewer) readLocation(location value) (text string, _ zone) {
 	return name, zone{kind: changingZone}
 }
 
-// noteLocalTime records the current field if its time is in time.Local on twins in different zones. The offsets then
-// differ, which an encoder would show. But time.Unix and time.Now give the same value as In(time.Local) does, also to
-// programs that use only the instant, so it is no change. That errs towards equality.
+// noteLocalTime adds the current field to TwinChanges.LocalTimes, if both times are in time.Local and the twins' local
+// zones differ. The offsets then differ, which an encoder would show.
+//
+// That is not reported as a change, since time.Unix and time.Now return times in time.Local even to programs that use
+// only the instant. A program that does depend on the offset is missed here.
 func (c *comparison) noteLocalTime(a, b zone) {
 	otherZones := c.twins != nil && c.twins.LocalOffset != 0 && !c.twins.Restored
 	if !otherZones || a.kind != localZone || b.kind != localZone || c.isSkipped() {
@@ -65,7 +68,7 @@ func (c *comparison) noteLocalTime(a, b zone) {
 // sameZone reports whether two times are in zones that make them one value, if their instants are equal. Package time
 // parses the host's own offset as time.Local, so the same text gets different locations on different hosts.
 //
-// It errs towards equality: a program can still tell the two apart, which then shows in a reply or another field.
+// A program can still tell the two apart. That is missed here, but then shows in a reply or another field.
 func (r *twinRules) sameZone(a, b zone) bool {
 	isOffset := func(z zone) bool { return z.kind == fixedZone || z.kind == localZone }
 	switch {
@@ -73,7 +76,7 @@ func (r *twinRules) sameZone(a, b zone) bool {
 		return false
 	case b.kind == fixedZone:
 		return a.offset == b.offset
-	case a.kind == localZone: // it is only stored
+	case a.kind == localZone: // both are in time.Local; see noteLocalTime
 		return true
 	case r.Restored && a.offset == 0: // a snapshot may keep only the instant, for time.Unix
 		return true

@@ -13,13 +13,15 @@ import (
 // Canister is a canister in one state. It is valid while its source is open.
 type Canister struct {
 	Name string
-	// Hash identifies the module. Version increases with every committed execution.
-	Hash    canister.ModuleHash
+	// Hash identifies the module.
+	Hash canister.ModuleHash
+	// Version increases with every committed execution.
 	Version uint64
 	// Code holds the module in its first CodeBytes bytes.
 	Code      gostate.Memory
 	CodeBytes uint64
-	Memory    gostate.Memory
+	// Memory is the canister's linear memory.
+	Memory gostate.Memory
 }
 
 // Program reads the canister's module. The errors are those of gostate.ReadProgram, or of the source.
@@ -75,6 +77,7 @@ func FromCheckpoint(c *snapshot.Checkpoint) ([]Canister, error) {
 	return canisters, nil
 }
 
+// fileMemory returns a memory of a checkpoint. It checks the hash of each page that it reads.
 func fileMemory(m *snapshot.MemoryFile) gostate.Memory {
 	return gostate.Memory{Pages: m.Size, ReadPage: func(page uint64, buf []byte) error {
 		ref, isStored := m.Find(page)
@@ -128,6 +131,7 @@ func Named(canisters []Canister, name string) *Canister {
 	return nil
 }
 
+// machineMemory returns a memory of a running state machine, whose pages read returns.
 func machineMemory(read func(memstore.Version, uint64) ([]byte, error), m memstore.Version) gostate.Memory {
 	return gostate.Memory{Pages: uint64(m.Size), ReadPage: func(page uint64, buf []byte) error {
 		contents, err := read(m, page)
