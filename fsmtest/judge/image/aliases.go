@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// Aliases returns further Kinds for a difference in a store: the internals that hold the same data. Directives in
-// users' source name those.
+// Aliases returns other spellings of d.Kind for a difference in a database. They name the library's internals that hold
+// the same data, such as the shadow table of an SQLite full-text index. A directive in a user's source may use such a
+// spelling, and must still match.
 func (d Difference) Aliases() []string {
 	value := cmp.Or(d.Before, d.After)
 	switch {

@@ -17,7 +17,8 @@ func isMergeOperator(t reflect.Type) bool {
 	return t.Name() == "MergeOperator" && library.OfMain(t.PkgPath()).Store == library.Badger
 }
 
-// splitMergeOperators returns the merge operators among the handles by their keys, and the other handles.
+// splitMergeOperators divides the handles that transactionsOn has returned. It returns the merge operators by their
+// keys, and the transactions and batches as writers.
 func splitMergeOperators(handles []reflect.Value) (operators map[string]mergeOperator, writers []reflect.Value) {
 	operators = map[string]mergeOperator{}
 	for _, handle := range handles {
@@ -37,8 +38,9 @@ func isOperand(item reflect.Value) bool {
 	return meta.IsValid() && meta.Uint()&bitMergeEntry != 0
 }
 
-// unmerged returns the image of a value whose operator the machine's fields do not reach, and records it as unread.
-func (w *walker) unmerged() *Image {
+// unmergedImage returns the image of a value whose operator the machine's fields do not reach, and records it as
+// unread.
+func (w *walker) unmergedImage() *Image {
 	if s := w.survey; s != nil {
 		s.Store = true
 		s.Skipped = append(s.Skipped, "the values of Badger's merge operators")

@@ -7,11 +7,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// readsAsBolt reports whether the struct t is the DB of a fork of Bolt that the table of libraries lacks. Its free
-// pages and timings differ between correct machines, so only its rows count.
+// readsAsBolt reports whether the struct t is the DB of a fork of Bolt that package library does not list. Its free
+// pages and timings differ between correct machines, so it is read by its rows, as bbolt is.
 //
-// Any other unknown engine is compared by its fields. That may accuse it, but a wrong guess would hide state.
-func (r *rules) readsAsBolt(t reflect.Type) bool {
+// Any other unknown storage engine is compared by its fields. That may cause a false violation, but a wrong guess would
+// hide state.
+func (r *compiledRule) readsAsBolt(t reflect.Type) bool {
 	isUnknown := t.PkgPath() != "" && !r.isOwn(t.PkgPath()) && library.Of(t.PkgPath()).Path == ""
 	return isUnknown && isForkOfBolt(t) && !isMachine(reflect.PointerTo(t))
 }

@@ -10,28 +10,31 @@ import (
 )
 
 // buntImage captures the rows and indexes of BuntDB. It reads the fields, since the methods would wait for an open
-// transaction. Paths keep the names of those fields, as in db.keys["a"].val, because directives have them.
+// transaction. Paths keep the names of those fields, as in db.keys["a"].val, because users' directives contain them.
 func buntImage(w *walker, v reflect.Value) *Image {
-	for _, f := range w.layoutOf(v.Type()).locks {
-		w.locks.take(open(v.Field(f.index)), f)
+	for _, f := range w.infoOf(v.Type()).locks {
+		w.locks.take(accessible(v.Field(f.index)), f)
 	}
 
 	out := closedImage
 	if !v.FieldByName("closed").Bool() {
-		parts := []Part{w.fieldBy(v, "keys", w.buntRows), w.fieldBy(v, "idxs", w.buntIndexes)}
-		out = join(Record, parts).with(indexed)
+		parts := []Part{w.readField(v, "keys", w.buntRows), w.readField(v, "idxs", w.buntIndexes)}
+		out = join(Record, parts).with(hasIndexes)
 	}
 	out = out.with(resident)
+
+	// Only a database that persists has a file.
 	if v.FieldByName("persist").Bool() {
-		return w.store(library.BuntDB, out)
+		return w.fileStoreImage(library.BuntDB, out)
 	}
-	return w.contents(library.BuntDB, out)
+	return w.storeImage(library.BuntDB, out)
 }
 
-// fieldBy returns a field of the struct v as read captures it, unless a directive makes it local.
-func (w *walker) fieldBy(v reflect.Value, name string, read func(reflect.Value) *Image) Part {
+// readField returns the named field of the struct v as a part, with the image that read returns. If a directive makes
+// the field local, its image is nil's.
+func (w *walker) readField(v reflect.Value, name string, read func(reflect.Value) *Image) Part {
 	f, _ := v.Type().FieldByName(name)
-	value := open(v.FieldByName(name))
+	value := accessible(v.FieldByName(name))
 	if mark := w.markOfField(v.Type(), f); mark != "" {
 		w.noteMarked(mark, name, value)
 		return Part{"." + name, nilImage}
@@ -39,6 +42,8 @@ func (w *walker) fieldBy(v reflect.Value, name string, read func(reflect.Value) 
 	return Part{"." + name, read(value)}
 }
 
+// buntRows returns the rows in BuntDB's tree of keys. A row that has expired by the machine's clock is optional, since
+// it may already have been removed from the other machine.
 func (w *walker) buntRows(tree reflect.Value) *Image {
 	var rows []Part
 	hasKeys := true
@@ -51,12 +56,13 @@ func (w *walker) buntRows(tree reflect.Value) *Image {
 		rows = append(rows, Part{keyName(item.FieldByName("key").String()), row})
 	})
 
-	if !hasKeys { // a directive has made them local
+	if !hasKeys { // a directive has made the keys local
 		return joinUnordered(rows)
 	}
 	return join(Table, rows)
 }
 
+// buntIndexes returns the definition and the order of each index in BuntDB's map of indexes.
 func (w *walker) buntIndexes(byName reflect.Value) *Image {
 	var indexes []Part
 	for it := byName.MapRange(); it.Next(); {
@@ -65,8 +71,8 @@ func (w *walker) buntIndexes(byName reflect.Value) *Image {
 			w.noteMarked(mark, "", index)
 			continue
 		}
-		parts := []Part{w.fieldBy(index, "pattern", w.walk), w.fieldBy(index, "opts", w.walk),
-			w.fieldBy(index, "btr", w.buntOrder)}
+		parts := []Part{w.readField(index, "pattern", w.walk), w.readField(index, "opts", w.walk),
+			w.readField(index, "btr", w.buntOrder)}
 		indexes = append(indexes, Part{keyName(it.Key().String()), join(Record, parts)})
 	}
 
@@ -74,8 +80,9 @@ func (w *walker) buntIndexes(byName reflect.Value) *Image {
 	return join(Table, indexes)
 }
 
-// buntOrder returns the rows in the order of an index, which is all that shows its function. It leaves out those that
-// expire, since a goroutine removes them by real time. The tree of a spatial index is nil.
+// buntOrder returns the rows in the order of an index. The index's less function cannot be compared, but that order
+// shows its effect. Rows with an expiry are left out, since a goroutine removes them by real time. The tree of a
+// spatial index is nil.
 func (w *walker) buntOrder(tree reflect.Value) *Image {
 	if tree.IsNil() {
 		return nilImage
@@ -105,10 +112,11 @@ func eachInBunt(tree reflect.Value, visit func(item reflect.Value)) {
 	ascend.Call(arguments)
 }
 
+// buntExpiry returns the time at which an item of BuntDB expires, if it does.
 func buntExpiry(item reflect.Value) (end time.Time, expires bool) {
 	options := item.FieldByName("opts").Elem()
 	if !options.IsValid() || !options.FieldByName("ex").Bool() {
 		return time.Time{}, false
 	}
-	return open(options.FieldByName("exat")).Interface().(time.Time), true
+	return accessible(options.FieldByName("exat")).Interface().(time.Time), true
 }

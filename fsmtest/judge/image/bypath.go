@@ -14,12 +14,12 @@ const maxByPath = 200
 //   - Provisional differences are left out.
 //   - The indexes of a table are compared even if its rows differ. A row's difference is listed only at the row.
 func Differences(a, b *Image) []Difference {
-	d := distinction{byPath: true, entered: map[visit]bool{}}
-	d.compare(Difference{Before: a, After: b, Stored: a.is(stored) || b.is(stored)})
+	d := differ{byPath: true, entered: map[visit]bool{}}
+	d.compare(Difference{Before: a, After: b, Stored: a.is(storeRoot) || b.is(storeRoot)})
 	return d.list
 }
 
-// isEmptied reports whether a is a collection without elements, and b one with an element that may not be absent.
+// isEmptied reports whether a is a collection without elements, and b has an element that is not optional.
 func isEmptied(a, b *Image) bool {
 	isRequired := func(p Part) bool { return !p.is(optional) }
 	return a.Form != Record && len(a.Parts) == 0 && slices.ContainsFunc(b.Parts, isRequired)
@@ -28,9 +28,9 @@ func isEmptied(a, b *Image) bool {
 // indexDepth is the greatest number of steps from an index part of a table to a row, as in BuntDB's ["name"].btr[0].
 const indexDepth = 3
 
-// withRowReferences returns a copy of an indexed table whose indexes have the keys of rows in place of their contents,
-// and omit the rows that the other table lacks. So the indexes differ only where the rows' differences do not explain
-// it. An entry that equals none of the table's rows is stale, and keeps its contents.
+// withRowReferences returns a copy of a table with indexes, in which the indexes name their rows by key, and omit the
+// rows that the other table lacks. The indexes of the two tables then differ only where the differences of their rows
+// do not explain it. An index entry that equals none of the table's rows is stale, and keeps its contents.
 func withRowReferences(table, other *Image) *Image {
 	inOther := map[string]bool{}
 	for _, row := range other.Parts[0].Parts {

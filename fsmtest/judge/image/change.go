@@ -2,15 +2,20 @@ package image
 
 import "slices"
 
-// Change says how the two sides of a difference differ. The zero value stands for two other values.
+// Change classifies a difference, for directives that accept only some kinds, such as a lost value. The zero Change
+// stands for one non-zero value in the place of another.
 type Change struct {
-	// IsLoss is set if the value is absent or zero afterwards, and IsGain if it was so before. At most one is set.
-	IsLoss, IsGain bool
-	// IsOrder is set for lists with the same elements, and IsEmpty for an empty collection against none.
-	IsOrder, IsEmpty bool
+	// IsLoss is set if the value is absent or zero afterwards.
+	IsLoss bool
+	// IsGain is set if the value was absent or zero before. It is never set together with IsLoss.
+	IsGain bool
+	// IsOrder is set for two lists with the same elements.
+	IsOrder bool
+	// IsEmpty is set if one side is an empty collection, and the other is nil or absent.
+	IsEmpty bool
 }
 
-// Change describes the sides of d.
+// Change classifies d.
 func (d Difference) Change() Change {
 	a, b := d.Before, d.After
 	isNone := func(m *Image) bool { return m == nil || isNil(m) }
@@ -18,12 +23,12 @@ func (d Difference) Change() Change {
 
 	isLoss := b == nil || b.Zero && !isNone(a)
 	return Change{IsLoss: isLoss, IsGain: !isLoss && isZero(a),
-		IsOrder: haveOneForm(a, b) && reordered(a, b),
+		IsOrder: haveSameForm(a, b) && reordered(a, b),
 		IsEmpty: isNone(a) && isEmptyCollection(b) || isNone(b) && isEmptyCollection(a)}
 }
 
-// isEmptyCollection reports whether m has collections, but no values in them. The member of a set and a count of 0 are
-// zero too, but their presence is data. m may be nil.
+// isEmptyCollection reports whether m is or holds collections, but has no values in them. A zero element, such as the
+// member of a set or a count of 0, is a value, since its presence is data. m may be nil.
 func isEmptyCollection(m *Image) bool {
 	switch {
 	case m == nil || m.Form < Record:

@@ -5,6 +5,8 @@ import (
 	"errors"
 )
 
+// This file encodes an image, so that the user's test binary can send it to the process that compares.
+//
 // An encoding lists each node once, after its parts, so the root comes last. Numbers are varints, and a text follows
 // its length.
 //
@@ -32,9 +34,12 @@ func Encode(m *Image) []byte {
 	return e.data
 }
 
+// encoder writes an encoding to data.
 type encoder struct {
-	data  []byte
+	data []byte
+	// nodes has the number of each node that was written, from 0.
 	nodes map[*Image]int
+	// names has the number of each name that was written, from 1.
 	names map[string]int
 	// parts is a stack with the numbers of the parts of the nodes that are not yet written.
 	parts []int
@@ -111,16 +116,22 @@ var (
 	errTooDeep = errors.New("the image of a state is nested too deeply")
 )
 
+// decoder reads an encoding.
 type decoder struct {
 	data []byte
-	// texts is a copy of data, which all texts share.
+	// texts is a copy of data, which all decoded strings share.
 	texts string
-	at    int
-	err   error
+	// at is the offset of the next byte.
+	at int
+	// err is set once the data is found invalid.
+	err error
 
-	nodes  []*Image
+	// nodes has the nodes that were read, in order.
+	nodes []*Image
+	// depths has the height of each node's subtree, for maxDepth.
 	depths []int
-	names  []string
+	// names has the names that were read, in order.
+	names []string
 }
 
 func (d *decoder) node() *Image {

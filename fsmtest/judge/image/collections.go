@@ -9,17 +9,19 @@ import (
 	"strings"
 )
 
-// elements returns the image of a slice or an array.
-func (w *walker) elements(v reflect.Value) *Image {
+// walkList returns the image of a slice or an array.
+func (w *walker) walkList(v reflect.Value) *Image {
 	elem := v.Type().Elem()
 	if elem.Kind() == reflect.Uint8 && elem.PkgPath() == "" {
-		return w.text(string(v.Bytes()), v.Len() == 0)
+		return w.textImage(string(v.Bytes()), v.Len() == 0)
 	}
 	if v.Len() == 0 {
 		return emptyList
 	}
-	isHeap := w.layoutOf(v.Type()).isHeap
-	if v.Len() >= maxShown && isNumber(elem) && !isHeap {
+
+	// A long list of numbers becomes a hash, as a long string does.
+	isHeap := w.infoOf(v.Type()).isHeap
+	if v.Len() >= hashedLength && isNumber(elem) && !isHeap {
 		return numbersImage(v)
 	}
 
@@ -29,7 +31,7 @@ func (w *walker) elements(v reflect.Value) *Image {
 	}
 	if isHeap { // the order of a heap's elements depends on the insertion order
 		w.heaps = append(w.heaps, slices.Clone(parts))
-		return joinUnordered(parts).with(heaped | pending)
+		return joinUnordered(parts).with(fromHeap | unnormalized)
 	}
 	return join(List, parts)
 }
@@ -54,16 +56,16 @@ func numbersImage(v reflect.Value) *Image {
 	return NewLeaf(Leaf, fmt.Sprintf("%d numbers with the hash %016x", v.Len(), sum), false)
 }
 
-// entries returns the image of a map.
-func (w *walker) entries(v reflect.Value) *Image {
+// walkMap returns the image of a map.
+func (w *walker) walkMap(v reflect.Value) *Image {
 	if v.Len() == 0 {
 		return emptyTable
 	}
 	parts := make([]mapEntry, 0, v.Len())
 	for entries := v.MapRange(); entries.Next(); {
-		parts = append(parts, w.entry(entries.Key(), entries.Value()))
+		parts = append(parts, w.newMapEntry(entries.Key(), entries.Value()))
 	}
-	return w.table(parts)
+	return w.walkEntries(parts)
 }
 
 // mapEntry is a map entry whose value has not been walked yet.
@@ -74,7 +76,8 @@ type mapEntry struct {
 	value reflect.Value
 }
 
-func (w *walker) entry(key, value reflect.Value) mapEntry {
+// newMapEntry returns an entry with the name that its key has in a path.
+func (w *walker) newMapEntry(key, value reflect.Value) mapEntry {
 	e := mapEntry{value: value}
 	switch {
 	case key.Kind() == reflect.String:
@@ -88,6 +91,8 @@ func (w *walker) entry(key, value reflect.Value) mapEntry {
 	case !key.IsValid(): // nil in a sync.Map
 		e.name = "[nil]"
 	default:
+		// Any other key is named by its text. If that is long or abridged, two keys might share it, so a hash names the
+		// key.
 		e.key = w.walkCopy(key)
 		text := e.key.format(3)
 		isCut := strings.Contains(text, "...") || strings.Contains(text, " entries")
@@ -95,7 +100,7 @@ func (w *walker) entry(key, value reflect.Value) mapEntry {
 			text = fmt.Sprintf("%s #%x", key.Type(), e.key.Sum)
 		}
 		if e.key.typ != "string" { // a snapshot may turn the key 5 into 5.0
-			text = typed(e.key, text)
+			text = withTypeName(e.key, text)
 		}
 		e.name = "[" + text + "]"
 	}
@@ -104,24 +109,26 @@ func (w *walker) entry(key, value reflect.Value) mapEntry {
 
 func keyName(key string) string { return "[" + strconv.Quote(key) + "]" }
 
-// table returns the image of a map with the given entries. It walks them sorted by name, because the image of a cycle
-// depends on where the walk enters it.
-func (w *walker) table(entries []mapEntry) *Image {
+// walkEntries returns the image of a map with the given entries. It walks them sorted by name, because the image of a
+// cycle depends on where the walk enters it.
+func (w *walker) walkEntries(entries []mapEntry) *Image {
 	slices.SortStableFunc(entries, func(a, b mapEntry) int { return strings.Compare(a.name, b.name) })
 	parts := make([]Part, len(entries))
 	lacksNames := false
 	for i, e := range entries {
 		parts[i] = Part{e.name, w.walkCopy(e.value)}
 
-		// Distinct keys can have one name, such as pointers to equal values.
+		// Distinct keys can have one name, such as pointers to equal values. The name of an unnormalized key is not
+		// final.
 		isRepeated := i > 0 && entries[i-1].name == e.name
-		lacksNames = lacksNames || isRepeated || e.key.is(pending)
+		lacksNames = lacksNames || isRepeated || e.key.is(unnormalized)
 	}
 	if !lacksNames {
 		return join(Table, parts)
 	}
 
-	// These names would depend on the order in which the map has listed its keys.
+	// Such names would depend on the order in which the map has listed its keys, so the map becomes an unordered list
+	// of pairs.
 	for i, e := range entries {
 		key := e.key
 		if key == nil {

@@ -13,9 +13,9 @@ import (
 // struct t is not such a container.
 //
 // No list of containers is complete, so any struct of another module counts that has a length and an iteration method
-// with a usual name. That errs towards a pass, since its other fields are not compared. A container with other methods,
+// with a usual name. A difference in its other fields is then missed. A container with other methods,
 // or in the machine's own module, is compared by its fields, without the layouts of shape.go.
-func (r *rules) containerOf(t reflect.Type) func(*walker, reflect.Value) *Image {
+func (r *compiledRule) containerOf(t reflect.Type) func(*walker, reflect.Value) *Image {
 	from := t.PkgPath()
 	if from == library.MemDB && t.Name() == "MemDB" {
 		return memDBImage
@@ -24,11 +24,12 @@ func (r *rules) containerOf(t reflect.Type) func(*walker, reflect.Value) *Image 
 		return nil
 	}
 
+	// An immutable radix tree has its iteration method on its root node.
 	self := reflect.New(t)
 	radix := strings.Contains(from, "radix")
 	root := self.MethodByName("Root")
 	if radix && root.IsValid() && root.Type().NumIn() == 0 && root.Type().NumOut() == 1 {
-		return func(w *walker, v reflect.Value) *Image { return w.visit(radixWalk(v.Addr()), true) }
+		return func(w *walker, v reflect.Value) *Image { return w.walkIterator(radixWalk(v.Addr()), true) }
 	}
 
 	// A container around a Go map has no layout. Its methods would list a set in map order, lose the order of an
@@ -37,7 +38,7 @@ func (r *rules) containerOf(t reflect.Type) func(*walker, reflect.Value) *Image 
 	if !hasLenMethod(self) || !iteratorOf(self).IsValid() || r.isOwn(from) || anyField(t, 2, isMap) {
 		return nil
 	}
-	return func(w *walker, v reflect.Value) *Image { return w.visit(iteratorOf(v.Addr()), radix) }
+	return func(w *walker, v reflect.Value) *Image { return w.walkIterator(iteratorOf(v.Addr()), radix) }
 }
 
 // iteratorOf returns the iteration method of a container, or the zero Value.
@@ -58,9 +59,13 @@ func radixWalk(tree reflect.Value) reflect.Value {
 	return tree.MethodByName("Root").Call(nil)[0].MethodByName("Walk")
 }
 
+// hasLenMethod reports whether a container has a method Len, Size or Count that returns an int.
 func hasLenMethod(self reflect.Value) bool {
-	for _, size := range []reflect.Value{self.MethodByName("Len"), self.MethodByName("Size"), self.MethodByName("Count")} {
-		if size.IsValid() && size.Type().NumIn() == 0 && size.Type().NumOut() == 1 && size.Type().Out(0).Kind() == reflect.Int {
+	for _, size := range []reflect.Value{
+		self.MethodByName("Len"), self.MethodByName("Size"), self.MethodByName("Count"),
+	} {
+		if size.IsValid() && size.Type().NumIn() == 0 && size.Type().NumOut() == 1 &&
+			size.Type().Out(0).Kind() == reflect.Int {
 			return true
 		}
 	}
@@ -77,25 +82,28 @@ func isIterator(t reflect.Type) bool {
 	return (f.NumIn() == 1 || f.NumIn() == 2) && (f.NumOut() == 0 || f.NumOut() == 1 && f.Out(0).Kind() == reflect.Bool)
 }
 
-// visit calls the iteration method each and returns an image of the elements that it passes to its callback. stopAt is
-// the callback result that would end the iteration: true for radix trees, false for other containers.
-func (w *walker) visit(each reflect.Value, stopAt bool) *Image {
+// walkIterator calls the iteration method each and returns an image of the elements that it passes to its callback.
+// stopAt is the callback result that would end the iteration: true for radix trees, false for other containers.
+func (w *walker) walkIterator(each reflect.Value, stopAt bool) *Image {
 	var parts []mapEntry
 	visitor := each.Type().In(0)
 	each.Call([]reflect.Value{reflect.MakeFunc(visitor, func(args []reflect.Value) []reflect.Value {
 		if len(args) == 1 {
 			parts = append(parts, mapEntry{value: args[0]})
 		} else {
-			parts = append(parts, w.entry(args[0], args[1]))
+			parts = append(parts, w.newMapEntry(args[0], args[1]))
 		}
 		if visitor.NumOut() == 0 {
 			return nil
 		}
 		return []reflect.Value{reflect.ValueOf(!stopAt).Convert(visitor.Out(0))}
 	})})
+
+	// A callback with two parameters gets keys and values, as from a map.
 	if visitor.NumIn() == 2 {
-		return w.table(parts)
+		return w.walkEntries(parts)
 	}
+
 	elements := make([]Part, len(parts))
 	for i, e := range parts {
 		elements[i].Image = w.walkCopy(e.value)
@@ -104,7 +112,7 @@ func (w *walker) visit(each reflect.Value, stopAt bool) *Image {
 }
 
 // isHeap reports whether t implements heap.Interface, and so has its elements in an order that follows the insertions.
-// That errs towards a pass for a stack or a queue with those methods: a change of its order is not seen.
+// A stack or a queue with those methods counts too, so a difference in its order is missed.
 func isHeap(t reflect.Type) bool {
 	return t.Name() != "" && reflect.PointerTo(t).Implements(reflect.TypeFor[heap.Interface]())
 }

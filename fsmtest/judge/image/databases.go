@@ -8,21 +8,25 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
+// This file reads go-memdb, bbolt, Badger and pebble by their rows, since their files and internals differ between
+// correct machines. The package cannot import those libraries, so it calls their methods by reflection. v is always the
+// library's database struct, and a panic makes the image Unread (see recovering).
+
 // memDBImage captures the contents of a go-memdb database, which has a radix tree for each index of each table. It uses
 // a single read transaction.
 func memDBImage(w *walker, v reflect.Value) *Image {
 	txn := v.Addr().MethodByName("Txn").Call([]reflect.Value{reflect.ValueOf(false)})[0]
-	root := open(txn.Elem().FieldByName("rootTxn"))
+	root := accessible(txn.Elem().FieldByName("rootTxn"))
 
 	// A write transaction has a tree of its own for each index that it has changed.
 	modified := map[string]any{}
 	for _, writer := range w.transactionsOn(library.GoMemDB, v) {
-		for it := open(writer.Elem().FieldByName("modified")).MapRange(); it.Next(); {
+		for it := accessible(writer.Elem().FieldByName("modified")).MapRange(); it.Next(); {
 			modified[it.Key().Field(0).String()+"."+it.Key().Field(1).String()] = it.Value().Interface()
 		}
 	}
 
-	// Each table has the index "id".
+	// Each table has the index "id", which stands for its rows. The other indexes follow it as further parts.
 	indexes := map[string][]Part{}
 	var tables []Part
 	eachInRadix(root, func(key string, index any) {
@@ -35,9 +39,10 @@ func memDBImage(w *walker, v reflect.Value) *Image {
 		}
 	})
 	for i, t := range tables {
-		tables[i].Image = join(Table, append([]Part{{"", t.Image}}, indexes[t.Name[1:]]...)).with(named | indexed)
+		tables[i].Image = join(Table, append([]Part{{"", t.Image}}, indexes[t.Name[1:]]...)).
+			with(namedParts | hasIndexes)
 	}
-	return w.contents(library.GoMemDB, join(Table, tables).with(named))
+	return w.storeImage(library.GoMemDB, join(Table, tables).with(namedParts))
 }
 
 // splitIndexKey splits a key of the root of go-memdb, which is "table.index". Both names may have dots.
@@ -53,14 +58,16 @@ func splitIndexKey(db reflect.Value, key string) (table, index string) {
 	return table, index
 }
 
-// memDBTxnImage captures a transaction of go-memdb. One that only reads is a version that the machine keeps.
+// memDBTxnImage captures a transaction of go-memdb. A read-only transaction is an old version of the database that the
+// machine keeps, and so is state.
 func memDBTxnImage(w *walker, v reflect.Value) *Image {
 	if v.FieldByName("write").Bool() {
-		return w.transactionBeside(v.FieldByName("db"), v)
+		return w.transactionWithDB(v.FieldByName("db"), v)
 	}
-	return w.fields(v, w.layoutOf(v.Type()))
+	return w.walkStruct(v, w.infoOf(v.Type()))
 }
 
+// memDBIndex returns the rows in an index of go-memdb, by their keys in that index.
 func (w *walker) memDBIndex(index any) *Image {
 	var rows []Part
 	eachInRadix(reflect.ValueOf(index), func(key string, row any) {
@@ -69,6 +76,7 @@ func (w *walker) memDBIndex(index any) *Image {
 	return join(Table, rows)
 }
 
+// eachInRadix visits the entries of an immutable radix tree, in the order of their keys.
 func eachInRadix(tree reflect.Value, visit func(key string, value any)) {
 	each := radixWalk(tree)
 	each.Call([]reflect.Value{reflect.ValueOf(func(key []byte, value any) (stop bool) {
@@ -77,8 +85,8 @@ func eachInRadix(tree reflect.Value, visit func(key string, value any)) {
 	})})
 }
 
-// store is like contents, for a database that may have files.
-func (w *walker) store(kind string, rows *Image) *Image {
+// fileStoreImage is like storeImage, for a database that may have files.
+func (w *walker) fileStoreImage(kind string, rows *Image) *Image {
 	isProvisional := kind == library.LevelDB
 	if isProvisional {
 		rows = rows.with(provisional)
@@ -87,15 +95,15 @@ func (w *walker) store(kind string, rows *Image) *Image {
 		s.Provisional = s.Provisional || isProvisional
 		s.Database = s.Database || !isProvisional
 	}
-	return w.contents(kind, rows)
+	return w.storeImage(kind, rows)
 }
 
-// contents returns the image of a database with the given rows, and records that it was read.
-func (w *walker) contents(kind string, rows *Image) *Image {
+// storeImage returns the image of a database with the given rows, and records in the survey that it was read.
+func (w *walker) storeImage(kind string, rows *Image) *Image {
 	if w.survey != nil {
 		w.survey.Read = append(w.survey.Read, kind)
 	}
-	return rows.with(stored | holdsStore)
+	return rows.with(storeRoot | holdsStore)
 }
 
 // closedImage stands for a closed database, which differs from any open database.
@@ -105,23 +113,23 @@ var closedImage = NewLeaf(Leaf, "a closed database", false)
 // importing bbolt.
 func boltImage(w *walker, v reflect.Value) *Image {
 	if writers := w.transactionsOn(library.Bolt, v); writers != nil { // there is at most one
-		return w.store(library.Bolt, w.buckets(writers[0]))
+		return w.fileStoreImage(library.Bolt, w.buckets(writers[0]))
 	}
 
 	out := closedImage
 	view := v.Addr().MethodByName("View")
 	view.Call([]reflect.Value{makeCallback(view.Type().In(0), func(tx []reflect.Value) { out = w.buckets(tx[0]) })})
-	return w.store(library.Bolt, out)
+	return w.fileStoreImage(library.Bolt, out)
 }
 
-// buckets returns the image of all that a transaction of bbolt sees.
+// buckets returns the image of all buckets that a transaction of bbolt sees.
 func (w *walker) buckets(tx reflect.Value) *Image {
 	var buckets []Part
 	each := tx.MethodByName("ForEach")
 	each.Call([]reflect.Value{makeCallback(each.Type().In(0), func(args []reflect.Value) {
 		buckets = append(buckets, Part{keyName(string(args[0].Bytes())), w.bucket(args[1])})
 	})})
-	return join(Table, buckets).with(named)
+	return join(Table, buckets).with(namedParts)
 }
 
 // bucket returns the image of a bucket of bbolt, with all nested buckets.
@@ -147,33 +155,34 @@ func (w *walker) bucket(in reflect.Value) *Image {
 	return join(Table, parts)
 }
 
-// row returns an entry of a store of keys and values.
+// row returns a row of a key-value store.
 func (w *walker) row(key, value []byte) Part {
 	w.count()
-	return Part{keyName(string(key)), w.text(string(value), false)}
+	return Part{keyName(string(key)), w.textImage(string(value), false)}
 }
 
 // badgerImage captures the current value of each key in Badger, without its version.
 func badgerImage(w *walker, v reflect.Value) *Image {
 	out := closedImage
 	if db, ok := v.Addr().Interface().(interface{ IsClosed() bool }); ok && db.IsClosed() {
-		return w.store(library.Badger, out)
+		return w.fileStoreImage(library.Badger, out)
 	}
 
 	operators, writers := splitMergeOperators(w.transactionsOn(library.Badger, v))
 
-	// A WriteBatch commits parts of itself in the background.
+	// The order of several transactions is not known, and a WriteBatch commits parts of itself in the background.
 	if len(writers) > 1 || writers != nil && writers[0].Type().Elem().Name() == "WriteBatch" {
-		return w.unsettled(library.Badger, writers[0])
+		return w.pendingWritesImage(library.Badger, writers[0])
 	}
 
 	view := v.Addr().MethodByName("View")
 	failure := view.Call([]reflect.Value{makeCallback(view.Type().In(0), func(txn []reflect.Value) {
-		// The machine's own transaction would count these reads for conflicts, so this one borrows its writes.
+		// A read in the machine's own transaction would count for its conflicts. So the new transaction borrows the
+		// pending writes of the machine's.
 		if writers != nil {
 			w.survey.Uncommitted = append(w.survey.Uncommitted, "badger.Txn")
 			for _, name := range []string{"update", "pendingWrites"} {
-				open(txn[0].Elem().FieldByName(name)).Set(open(writers[0].Elem().FieldByName(name)))
+				accessible(txn[0].Elem().FieldByName(name)).Set(accessible(writers[0].Elem().FieldByName(name)))
 			}
 		}
 		out = w.badgerRows(callWithZeros(txn[0].MethodByName("NewIterator"))[0], operators)
@@ -181,9 +190,11 @@ func badgerImage(w *walker, v reflect.Value) *Image {
 	if !failure.IsNil() {
 		panic(failure.Interface())
 	}
-	return w.store(library.Badger, out)
+	return w.fileStoreImage(library.Badger, out)
 }
 
+// badgerRows returns the rows that an iterator of Badger yields, and closes it. operators has the machine's merge
+// operators by their keys.
 func (w *walker) badgerRows(iterator reflect.Value, operators map[string]mergeOperator) *Image {
 	it := iterator.Interface().(interface {
 		Rewind()
@@ -213,7 +224,7 @@ func (w *walker) badgerRows(iterator reflect.Value, operators map[string]mergeOp
 
 		row := w.row(item.Key(), value)
 		if operator == nil && isOperand(reflect.ValueOf(item)) {
-			row.Image = w.unmerged()
+			row.Image = w.unmergedImage()
 		}
 		if item.UserMeta() != 0 || item.ExpiresAt() != 0 {
 			row.Image = join(Record, []Part{{".Value", row.Image},
@@ -229,17 +240,18 @@ func pebbleImage(w *walker, v reflect.Value) (out *Image) {
 	defer func() { // a closed database panics, and has no method that tells
 		p := recover()
 		if err, ok := p.(error); ok && strings.Contains(err.Error(), "pebble: closed") {
-			out = w.store(library.Pebble, closedImage)
+			out = w.fileStoreImage(library.Pebble, closedImage)
 		} else if p != nil {
 			panic(p)
 		}
 	}()
 
+	// Only an indexed batch can be read together with its database.
 	from := v.Addr()
 	if batches := w.transactionsOn(library.Pebble, v); batches != nil {
 		from = batches[0]
 		if len(batches) > 1 || !from.Interface().(interface{ Indexed() bool }).Indexed() {
-			return w.unsettled(library.Pebble, from)
+			return w.pendingWritesImage(library.Pebble, from)
 		}
 		w.survey.Uncommitted = append(w.survey.Uncommitted, "pebble.Batch")
 	}
@@ -265,7 +277,7 @@ func pebbleImage(w *walker, v reflect.Value) (out *Image) {
 	if err := it.Error(); err != nil {
 		panic(err)
 	}
-	return w.store(library.Pebble, join(Table, rows))
+	return w.fileStoreImage(library.Pebble, join(Table, rows))
 }
 
 // callWithZeros calls a function with the zero value of each parameter.

@@ -107,7 +107,9 @@ func TestBadgerAndPebble(t *testing.T) {
 			"unread: corrupt":      {keys: []string{"a"}, failure: errors.New("corrupt")},
 		} {
 			var s Survey
-			got := ownRule().rules().read(&s, func(w *walker) *Image { return guarded(read)(w, reflect.ValueOf(store).Elem()) })
+			got := ownRule().compiled().read(&s, func(w *walker) *Image {
+				return recovering(read)(w, reflect.ValueOf(store).Elem())
+			})
 			failed := store.failure != nil
 			if got.String() != want || store.iterates || slices.Contains(s.Read, kind) == failed || got.Unread != failed {
 				t.Errorf("%s: got %v and %+v, want %s", kind, got, s, want)

@@ -5,19 +5,24 @@ import (
 	"strings"
 )
 
+// A directive in the user's source can accept a difference by the field's declaration, such as "fsm.cache", in place of
+// its path. This file tracks those declarations while a comparison descends.
+
 // declaration is a field of a named struct.
 type declaration struct {
-	// owner is as in Image. field begins with a dot, and goes on through structs without a name.
-	owner, field string
+	// owner is the name of the struct, as in Image.
+	owner string
+	// field is the field's name after a dot. It continues through unnamed structs, as in ".stats.hits".
+	field string
 }
 
-// enterField notes that a difference lies in a field of a struct.
+// enterField updates d's declarations for a step into the named field of the struct outer.
 func (d *Difference) enterField(outer *Image, name string) {
 	// One type of a library may hold both a cache and the data, so the user's field stays in the name.
 	switch holder, _, _ := strings.Cut(d.Declared, "/"); {
 	case outer.owner == "":
 		d.Declared = strings.TrimPrefix(d.Declared+name, ".")
-	case outer.is(own) || holder == "":
+	case outer.is(ownType) || holder == "":
 		d.Declared = outer.owner + name
 	default:
 		d.Declared = holder + "/" + outer.owner + name
@@ -27,15 +32,16 @@ func (d *Difference) enterField(outer *Image, name string) {
 		d.innermost = declaration{owner: outer.owner}
 	}
 	d.innermost.field += name
-	if d.innermost.owner != "" && !slices.Contains(d.around, d.innermost) {
-		d.around = append(slices.Clip(d.around), d.innermost)
+	if d.innermost.owner != "" && !slices.Contains(d.enclosing, d.innermost) {
+		d.enclosing = append(slices.Clip(d.enclosing), d.innermost)
 	}
 }
 
-// Declarations returns "Type.field" for each field around the difference, and Declared inside a library. It leaves out
-// a type that has the name of a field of the machine, since a directive that begins so names a path.
+// Declarations returns the names by which a directive may refer to the difference: "Type.field" for each enclosing
+// field, and also Declared if the difference is inside a library. It leaves out a type that has the name of a field of
+// the machine, since a directive that begins with that name means a path.
 func (d Difference) Declarations() (names []string) {
-	for _, field := range d.around {
+	for _, field := range d.enclosing {
 		if d.root.part("."+field.owner) == nil {
 			names = append(names, field.owner+field.field)
 		}

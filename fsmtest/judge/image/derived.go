@@ -5,7 +5,12 @@ import (
 	"strconv"
 )
 
-// formulasOf returns the set of the formulas that hold.
+// A number in a container's node, such as a height, may be layout, which differs between correct machines, or data. In
+// the user's own types, the field's name does not settle that: a "priority" may be a deadline, and a "level" may be a
+// player's. So the number is recomputed from the container's structure by the usual formulas. Two different numbers are
+// layout only if the same formula gives both.
+
+// formulasOf returns the set in which bit i is holds[i].
 func formulasOf(holds ...bool) (set formulas) {
 	for i, ok := range holds {
 		if ok {
@@ -15,19 +20,17 @@ func formulasOf(holds ...bool) (set formulas) {
 	return set
 }
 
-// derived returns the image of a number that follows from its container by a set of formulas, which may be empty.
-//
-// In the user's own types a name proves nothing: a priority may be a deadline, and a level a player's. So two numbers
-// that differ are layout only if one formula gives both. The sum stands for the first formula.
+// derived returns the image of a number with the set of formulas that give it, which may be empty. The sum then
+// identifies the first formula in place of the value, so that trees of different shapes can have equal sums.
 func derived(number *Image, set formulas) *Image {
-	out := number.with(candidate)
+	out := number.with(maybeDerived)
 	if out.formulas = set; set != 0 {
 		out.Sum = Mix(hashOf("formula"), uint64(bits.TrailingZeros16(uint16(set))))
 	}
 	return out
 }
 
-// integer returns the value of a number or a flag. For any other image it returns one that no formula gives.
+// integer returns the value of a number or a bool. For any other image it returns a value that no formula gives.
 func integer(m *Image) int {
 	switch m.Text {
 	case "false":

@@ -8,9 +8,12 @@ import (
 
 // Difference is a path at which two images differ.
 type Difference struct {
-	Path          string // the fields and keys that lead here from the machine
-	Kind          string // path with [*] in place of every key and index
-	Before, After *Image // nil if the value is absent
+	// Path has the fields and keys that lead here from the machine, for example .users["ann"].Age.
+	Path string
+	// Kind is Path with [*] in place of every key and index, for example .users[*].Age.
+	Kind string
+	// Before and After are the two values. A value that is absent is nil.
+	Before, After *Image
 
 	// Field is the innermost struct field of the user's around the difference, or else the innermost of any struct. It
 	// is named as in //lockstep:local: "fsm.cache", "cache.Entry.stamp", or "counter" for a package variable. It is ""
@@ -19,35 +22,41 @@ type Difference struct {
 	// Declared is the field as a directive with shapes names it: "fsm.cache", "fsm.stats.hits" in a struct without a
 	// name, or "fsm.cache/lru.Cache.size" inside a library. It is "" outside of any struct.
 	Declared string
-	// Scalar is set for a number, a flag or a time in a struct of the user's that lies in no collection.
+	// Scalar is set for a number, a bool or a time in a struct of the user's that lies in no collection.
 	Scalar bool
 	// Stored is set inside a database.
 	Stored bool
-	// Provisional is set inside goleveldb, whose rows only warn unless a reply or a snapshot shows them.
+	// Provisional is set inside goleveldb, whose rows only cause a warning unless a reply or a snapshot shows them.
 	Provisional bool
-	// Resident is set inside BuntDB, which machines also use like a map, for caches and notes.
+	// Resident is set inside BuntDB, which machines also use like a map in memory, for caches and notes.
 	Resident bool
 	// Keyed is set if the path has a key or an index.
 	Keyed bool
 	// KindKeyed is like Keyed for Kind, which may omit the steps between nested values of one type.
 	KindKeyed bool
 
-	isOwnField, inCollection bool
-	// atStore is set if the last name in Kind is that of a database, or of a value that leads to one.
-	atStore bool
-	// root is the machine, whose fields begin a path. around has the fields on the path, each once.
-	root      *Image
-	around    []declaration
+	// isOwnField is set if Field is a field of the user's, which a library's field must not replace.
+	isOwnField bool
+	// inCollection is set if the path leads through anything but standalone structs.
+	inCollection bool
+	// endsAtStore is set if the last name in Kind is the name of a database, or of a value that leads to a database.
+	endsAtStore bool
+	// root is the image of the machine, whose fields begin a path.
+	root *Image
+	// enclosing has the declarations of the fields on the path, each once.
+	enclosing []declaration
+	// innermost is the declaration of the last field on the path.
 	innermost declaration
 }
 
-// IsData reports whether d lies in a database that has none of the excuses of memory.
+// IsData reports whether d lies in a database other than BuntDB. Such a difference is the machine's data, and cannot be
+// excused as a cache or a note, as a difference in memory can.
 func (d Difference) IsData() bool { return d.Stored && !d.Resident }
 
 // NamesDatabase reports whether Kind without its keys names all rows of a database, and not one table or column.
 func (d Difference) NamesDatabase() bool {
 	isRowOfBunt := d.Resident && strings.HasSuffix(strings.TrimSuffix(d.Kind, ".val"), ".keys[*]")
-	return d.atStore || isRowOfBunt
+	return d.endsAtStore || isRowOfBunt
 }
 
 // Sides returns the two values for a report. Long ones are cut around their first difference.
@@ -61,19 +70,21 @@ func (d Difference) Sides() (before, after string) {
 		same++
 	}
 	if before, after = excerpt(before, same), excerpt(after, same); d.Before.typ != d.After.typ {
-		before, after = typed(d.Before, before), typed(d.After, after)
+		before, after = withTypeName(d.Before, before), withTypeName(d.After, after)
 	}
 	return before, after
 }
 
-func typed(m *Image, text string) string {
+// withTypeName returns the text of m, followed by its dynamic type if it is in an interface.
+func withTypeName(m *Image, text string) string {
 	if m.typ == "" {
 		return text
 	}
 	return fmt.Sprintf("%s (%s)", text, m.typ)
 }
 
-// descend moves all of d but its Path to a part of its values.
+// descend moves d one step down, to the parts before and after of its values, and updates all fields but Path. name is
+// the step. If keepName is set, Kind gets that name, and otherwise [*].
 func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 	outer := cmp.Or(d.Before, d.After)
 	if d.Kind == "" {
@@ -82,10 +93,10 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 	d.Before, d.After = before, after
 	if keepName {
 		d.Kind += name
-		d.atStore = before.is(holdsStore) || after.is(holdsStore)
+		d.endsAtStore = before.is(holdsStore) || after.is(holdsStore)
 	} else {
 		d.Kind += "[*]"
-		d.atStore = d.atStore || outer.is(holdsStore)
+		d.endsAtStore = d.endsAtStore || outer.is(holdsStore)
 	}
 
 	if outer != nil && outer.Form != Record {
@@ -93,17 +104,20 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 	} else if outer != nil {
 		d.enterField(outer, name)
 	}
-	d.Stored = d.Stored || outer.is(stored) || before.is(stored) || after.is(stored)
+
+	// These flags hold for all values below the place that sets them.
+	d.Stored = d.Stored || outer.is(storeRoot) || before.is(storeRoot) || after.is(storeRoot)
 	d.Provisional = d.Provisional || outer.is(provisional) || before.is(provisional) || after.is(provisional)
 	d.Resident = d.Resident || outer.is(resident) || before.is(resident) || after.is(resident)
-	d.inCollection = d.inCollection || !outer.is(single)
+	d.inCollection = d.inCollection || !outer.is(standalone)
 	areScalars := before.is(scalar) && (after.is(scalar) || isNil(after)) || after.is(scalar) && isNil(before)
 	d.Scalar = areScalars && !d.inCollection
 
-	if outer == nil || !outer.is(own) && (outer.owner == "" || d.isOwnField) {
+	// A struct of the user's always sets Field. A library's named struct sets it only if no struct of the user's has.
+	if outer == nil || !outer.is(ownType) && (outer.owner == "" || d.isOwnField) {
 		return
 	}
-	d.isOwnField = outer.is(own)
+	d.isOwnField = outer.is(ownType)
 	switch {
 	case before.is(holdsStore) || after.is(holdsStore):
 		d.Field = ""
@@ -117,19 +131,21 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 
 func isNil(m *Image) bool { return m != nil && m.Form == Leaf && m.Text == "nil" }
 
-func haveOneSum(a, b *Image) bool { return a == b || a != nil && b != nil && a.Sum == b.Sum }
+// haveSameSum reports whether a and b are both nil, or have equal sums.
+func haveSameSum(a, b *Image) bool { return a == b || a != nil && b != nil && a.Sum == b.Sum }
 
-// haveOneForm reports whether a and b have parts that correspond.
-func haveOneForm(a, b *Image) bool {
+// haveSameForm reports whether a and b are records, lists or tables of the same form and dynamic type, so that their
+// parts correspond.
+func haveSameForm(a, b *Image) bool {
 	return a != nil && b != nil && a.Form == b.Form && a.Form > Quoted && a.typ == b.typ
 }
 
-// pairParts calls visit for the parts of a and b that have one name or position, unless they have one sum. A part that
-// one side lacks is nil.
+// pairParts calls visit for the parts of a and b that have the same name or position, unless their sums are equal. A
+// part that one side lacks is nil.
 func pairParts(a, b *Image, visit func(name string, before, after *Image)) {
 	if a.Form == List {
 		for i := range max(len(a.Parts), len(b.Parts)) {
-			if before, after := partAt(a.Parts, i), partAt(b.Parts, i); !haveOneSum(before, after) {
+			if before, after := partAt(a.Parts, i), partAt(b.Parts, i); !haveSameSum(before, after) {
 				visit(indexName(i), before, after)
 			}
 		}
@@ -141,7 +157,7 @@ func pairParts(a, b *Image, visit func(name string, before, after *Image)) {
 		right[p.Name] = p.Image
 	}
 	for _, p := range a.Parts {
-		if after := right[p.Name]; !haveOneSum(p.Image, after) {
+		if after := right[p.Name]; !haveSameSum(p.Image, after) {
 			visit(p.Name, p.Image, after)
 		}
 		delete(right, p.Name)

@@ -3,11 +3,17 @@
 //	a machine or a reply ──walk.go──▶ fields ──normalize.go──▶ no layout ──cycles.go──▶ Image
 //	Image ──Encode, Decode──▶ another process ──Distinct──▶ paths, with the value on each side
 //
-// Its Rule follows package gostate, which compares twins under WebAssembly. Package fsmtest reads machines in the
-// test's own process, and lists paths with Differences. So the package must build without cgo, on macOS and Windows too.
+// A Rule says which values count. It follows package gostate, which compares twins under WebAssembly. Package fsmtest
+// reads machines in the test's own process, and lists paths with Differences. So the package must build without cgo, on
+// macOS and Windows too.
 //
-// A known store is read by its rows, and Rule reads it through the machine's open transactions. The module storetest
-// tests each reader against its library.
+// Layout is the internal arrangement of a container, such as the shape of a tree or the order within a heap. It differs
+// between correct machines, so heuristics recognize it (shape.go), and images omit it. A value is local if it belongs
+// to one process, as a logger or a connection does, and marked if the user has declared it local (marked.go). Images
+// omit both, and a Survey lists them.
+//
+// A known store, or database, is read by its rows, and Rule reads it through the machine's open transactions. The
+// module storetest tests each reader against its library.
 //
 // # Invariants
 //

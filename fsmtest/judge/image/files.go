@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// PlainFiles returns the sizes of the files in dirs, by path. It leaves out database files and those that it cannot
-// read.
+// PlainFiles returns the sizes of the files in dirs, by path. It leaves out database files, and files that it cannot
+// read. Callers compare two results to learn whether a machine keeps state in files, which no image covers.
 func PlainFiles(dirs []string) map[string]int64 {
 	sizes := map[string]int64{}
 	for _, dir := range dirs {
@@ -31,11 +31,13 @@ func isDatabaseFile(path string) bool {
 	for _, suffix := range []string{"-wal", "-shm", "-journal"} {
 		path = strings.TrimSuffix(path, suffix)
 	}
+
 	f, err := os.Open(path)
 	if err != nil {
 		return false
 	}
 	defer f.Close()
+
 	var head [20]byte
 	_, _ = io.ReadFull(f, head[:]) // a short file fails both comparisons below
 	const boltMagic = 0xED0CDAED

@@ -8,64 +8,91 @@ import (
 	"strings"
 )
 
-// Image is a deep copy of a value, without addresses, capacities and other details in which replicas may differ. It has
-// no cycles, but may share subtrees with itself and with other images, so it must not be changed.
+// Image is a deep copy of a value, as a tree of parts. It has no addresses, capacities or other details in which
+// correct replicas may differ. It has no cycles, but may share subtrees with itself and with other images, so it must
+// not be changed.
 type Image struct {
 	Form Form
-	Zero bool // holds only zero values and empty containers
-	// Unread marks a database or a table that could not be read, a transaction, or memory outside Go's heap.
+	// Zero is set if the image holds only zero values and empty containers.
+	Zero bool
+	// Unread is set for a value whose contents are not known: a database or a table that could not be read, a
+	// transaction, or memory that Go does not manage. It is not reported as different from any value.
 	Unread bool
 	traits traits
-	// formulas has the ways in which a number follows from the container around it.
+	// formulas has the formulas by which a number follows from the container around it (derived.go).
 	formulas formulas
 
-	Text  string // the value of a leaf, as a report shows it
+	// Text is the value of a Leaf as a report shows it, or the contents of a Quoted.
+	Text string
+	// Parts has the fields of a Record, the elements of a List, or the entries of a Table.
 	Parts []Part
 	// Sum is a hash of the whole subtree, and the same in every process. Images with equal sums have no differences.
 	// The converse fails only for unread parts, and for numbers that follow from a container's layout.
 	Sum uint64
 
-	typ   string // the dynamic type of an interface's value; "" elsewhere
-	owner string // the type of a struct, as a directive names it
+	// typ is the dynamic type of a value in an interface, and otherwise "".
+	typ string
+	// owner is the name of a struct's type as a directive writes it, and otherwise "".
+	owner string
 
-	// The other fields are not encoded.
+	// The other fields serve the walk and normalize, and are not encoded.
 
-	// how describes the fields of a struct.
-	how *layout
-	// link is the target of a back edge, or the value in a box.
+	// info describes the type of a struct. info.fields has one entry for each part.
+	info *typeInfo
+	// link is the target of a backEdge, or the value inside a boxed image.
 	link *Image
 }
 
-// traits are the facts about an image that a comparison needs, besides its contents.
+// traits is a bit set of facts about an image, besides its contents, that a comparison needs.
 type traits uint32
 
 const (
-	scalar      traits = 1 << iota // a number, a flag or a time
-	own                            // a struct of the user's, or the package variables
-	single                         // a struct that is no node of a list or a tree
-	stored                         // a database
-	holdsStore                     // a database, or a value that leads to one
-	provisional                    // a database as in Difference.Provisional
-	resident                       // a database as in Difference.Resident
-	optional                       // an expired row or an unused table, which may as well be absent
-	named                          // its keys are the names of tables or buckets
-	indexed                        // its first part has rows, and the others have indexes of them
-	unordered                      // a list whose order means nothing
-	heaped                         // such a list that is a heap
-	candidate                      // a number that may follow from its container
-	errorValue                     // an error, of which only the text is kept
+	// scalar marks a number, a bool or a time.
+	scalar traits = 1 << iota
+	// ownType marks a struct of the user's, or the record of the package variables.
+	ownType
+	// standalone marks a struct of the user's that is no node of a linked list or a tree, and an unnamed struct with
+	// only scalars. Difference.Scalar needs a path of only such structs.
+	standalone
+	// storeRoot marks a database.
+	storeRoot
+	// holdsStore marks a database, and each value that leads to a database.
+	holdsStore
+	// provisional marks a database of goleveldb; see Difference.Provisional.
+	provisional
+	// resident marks a database of BuntDB; see Difference.Resident.
+	resident
+	// optional marks an expired row or an unused table, whose absence on the other side is no difference.
+	optional
+	// namedParts marks a Table whose keys are the names of tables or buckets, and not data.
+	namedParts
+	// hasIndexes marks an image whose first part has the rows of a table, and whose other parts have its indexes.
+	hasIndexes
+	// unordered marks a List whose order means nothing. Its parts are sorted by compareElements.
+	unordered
+	// fromHeap marks an unordered List that is a heap.
+	fromHeap
+	// maybeDerived marks a number that may follow from the layout of its container.
+	maybeDerived
+	// errorValue marks an error, of which only the text is kept.
+	errorValue
 
-	// The others mark what normalize must rewrite.
+	// The other traits mark the images that normalize must rewrite.
 
-	pending // it leads to a cycle or to a container with a layout
-	back    // a pointer that closes a cycle
-	boxed   // a pending value in an interface
+	// unnormalized marks an image that leads to a cycle, or to a container with a layout.
+	unnormalized
+	// backEdge marks a pointer that closes a cycle.
+	backEdge
+	// boxed marks an unnormalized value in an interface.
+	boxed
 )
 
-// formulas is a set of ways in which a number follows from its container. The bits have a meaning only for one field.
+// formulas is a bit set of the formulas that give a number's actual value, such as "1 + the greater height of the
+// children". The function that tries the formulas assigns the bits, so only two sets for the same field can be
+// compared.
 type formulas uint16
 
-// is reports whether m has one of the traits. It may be nil.
+// is reports whether m has any of the traits. m may be nil.
 func (m *Image) is(t traits) bool { return m != nil && m.traits&t != 0 }
 
 // with returns a copy of m that has further traits.
@@ -75,11 +102,13 @@ func (m *Image) with(t traits) *Image {
 	return &out
 }
 
+// Part is a field, an element or an entry of an image.
 type Part struct {
-	Name string // the field name or key, as a path shows it; "" in a list
+	Name string // as a path shows it, such as .Age or ["ann"]; "" in a list
 	*Image
 }
 
+// Form is the kind of an image.
 type Form uint8
 
 const (
@@ -111,19 +140,20 @@ func hashOf(text string) uint64 {
 	return Mix(sum, rest)
 }
 
+// NewLeaf returns an image without parts. f is Leaf or Quoted, and zero says whether the value is the zero of its type.
 func NewLeaf(f Form, text string, zero bool) *Image {
 	return &Image{Form: f, Text: text, Zero: zero, Sum: hashOf(text) + uint64(f)}
 }
 
 // Join returns a record of package variables, whose names are such as ".counter".
-func Join(parts []Part) *Image { return join(Record, parts).with(own | single) }
+func Join(parts []Part) *Image { return join(Record, parts).with(ownType | standalone) }
 
 // join builds an image from its parts. An empty container, or a struct whose fields are all zero, is marked as zero, so
 // a nil map equals an empty one.
 func join(f Form, parts []Part) *Image {
 	out := &Image{Form: f, Parts: parts, Zero: f == Record || len(parts) == 0}
 	for i, p := range parts {
-		out.traits |= p.traits & (holdsStore | pending)
+		out.traits |= p.traits & (holdsStore | unnormalized)
 		if f == Record {
 			out.Zero = out.Zero && p.Zero
 		}
@@ -143,8 +173,8 @@ func withType(in *Image, typ string) *Image {
 	out.typ = typ
 	out.Zero = false
 	out.Sum = Mix(in.Sum, hashOf(typ))
-	if in.is(pending) {
-		out.traits = in.traits&^back | boxed
+	if in.is(unnormalized) {
+		out.traits = in.traits&^backEdge | boxed
 		out.link = in
 	}
 	return &out
@@ -158,14 +188,16 @@ func joinUnordered(elements []Part) *Image {
 	return out
 }
 
-// compareElements orders structs by their first fields, so that a row keeps its place if a later field differs.
+// compareElements orders the elements of an unordered list. It orders structs by their first fields, so that a record
+// keeps its place, and is paired with its counterpart, if only a later field differs.
 func compareElements(a, b Part) int {
 	if c := cmp.Or(cmp.Compare(a.Form, b.Form), cmp.Compare(len(a.Parts), len(b.Parts))); c != 0 {
 		return c
 	}
 
+	// The sums of these fields still depend on layout.
 	key := func(field Part) uint64 {
-		if field.is(pending | candidate) {
+		if field.is(unnormalized | maybeDerived) {
 			return 0
 		}
 		return field.Sum
@@ -186,19 +218,20 @@ func (m *Image) String() string {
 	return excerpt(m.format(3), 0)
 }
 
-const shownValue = 120 // longest value that a report shows, in bytes
+const maxShownBytes = 120 // longest value that a report shows, in bytes
 
 // excerpt returns a part of a long text that includes the byte at an offset.
 func excerpt(text string, at int) string {
-	if from := min(at-shownValue/3, len(text)-shownValue); from > 0 {
+	if from := min(at-maxShownBytes/3, len(text)-maxShownBytes); from > 0 {
 		text = "..." + strings.ToValidUTF8(text[from:], "")
 	}
-	if len(text) > shownValue+len("...") {
-		text = strings.ToValidUTF8(text[:shownValue], "") + "..."
+	if len(text) > maxShownBytes+len("...") {
+		text = strings.ToValidUTF8(text[:maxShownBytes], "") + "..."
 	}
 	return text
 }
 
+// format returns m on one line, down to the given depth. A large collection becomes its number of entries.
 func (m *Image) format(depth int) string {
 	switch {
 	case m.Form == Leaf:
@@ -213,6 +246,7 @@ func (m *Image) format(depth int) string {
 		}
 		return strconv.Itoa(len(m.Parts)) + " entries"
 	}
+
 	var b strings.Builder
 	b.WriteByte('{')
 	for i, p := range m.Parts {

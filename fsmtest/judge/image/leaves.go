@@ -7,7 +7,9 @@ import (
 	"strings"
 )
 
-// Most fields of a large machine are zero, so they share these.
+// This file makes the images that have no parts: numbers, strings, errors and placeholders.
+
+// Most fields of a large machine are zero, so they share these images.
 var (
 	nilImage     = NewLeaf(Leaf, "nil", true)
 	skippedImage = NewLeaf(Leaf, "", true)
@@ -18,12 +20,14 @@ var (
 	emptyTable   = join(Table, nil)
 )
 
+// newScalar returns the image of a number, a bool or a time.
 func newScalar(text string, zero bool) *Image {
 	out := NewLeaf(Leaf, text, zero)
 	out.traits = scalar
 	return out
 }
 
+// newUnread returns a placeholder for a value whose contents are not known.
 func newUnread(text string) *Image {
 	out := NewLeaf(Leaf, text, false)
 	out.Unread = true
@@ -46,7 +50,7 @@ func (m *Image) IsError() bool { return m.Form == Leaf && m.is(errorValue) }
 // IsUnreadTable reports whether m stands for a table of SQLite whose query has failed. Its Text has the error.
 func (m *Image) IsUnreadTable() bool { return m.Unread && strings.HasPrefix(m.Text, queryFailure) }
 
-// queryFailure begins the Text of such a table.
+// queryFailure begins the Text of an SQLite table whose query has failed.
 const queryFailure = "error "
 
 func numberImage(text string) *Image {
@@ -56,18 +60,19 @@ func numberImage(text string) *Image {
 	return newScalar(text, false)
 }
 
-// maxShown is the length from which Rule keeps only a hash of a text or of a list of numbers.
-const maxShown = 1 << 16
+// hashedLength is the length from which an image keeps only a hash of a string or of a list of numbers.
+const hashedLength = 1 << 16
 
-// text returns the image of a string or of bytes.
-func (w *walker) text(s string, zero bool) *Image {
+// textImage returns the image of a string or of bytes.
+func (w *walker) textImage(s string, zero bool) *Image {
 	switch {
 	case s == "" && zero:
 		return emptyText
-	case len(s) >= maxShown:
+	case len(s) >= hashedLength:
 		return NewLeaf(Leaf, fmt.Sprintf("%d bytes with the hash %016x", len(s), hashOf(s)), false)
 	}
 	return NewLeaf(Quoted, s, zero)
 }
 
-var foreignImage = newUnread("(mapped memory)")
+// unmanagedImage stands for memory that Go does not manage; see isUnmanaged.
+var unmanagedImage = newUnread("(mapped memory)")

@@ -10,13 +10,14 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// levelImage captures the keys and values of goleveldb.
-func levelImage(w *walker, v reflect.Value) *Image {
+// levelDBImage captures the keys and values of goleveldb, with the writes of the machine's open transaction or pending
+// batch.
+func levelDBImage(w *walker, v reflect.Value) *Image {
 	if w.inReply {
 		return skippedImage
 	}
 	if !v.FieldByName("closed").IsZero() {
-		return w.store(library.LevelDB, closedImage)
+		return w.fileStoreImage(library.LevelDB, closedImage)
 	}
 
 	// A database has at most one transaction.
@@ -30,8 +31,9 @@ func levelImage(w *walker, v reflect.Value) *Image {
 		}
 	}
 
-	// A batch keeps its contents when it is written, and names no database. A wrong guess only causes a warning.
-	databases := w.openLevels(v.Addr().Type())
+	// A batch keeps its contents after it is written, and does not name its database. So it counts as pending only if
+	// no open database has its writes. A wrong guess only causes a warning (Difference.Provisional).
+	databases := w.openLevelDBs(v.Addr().Type())
 	batches = slices.DeleteFunc(batches, func(batch reflect.Value) bool {
 		return slices.ContainsFunc(databases, func(db reflect.Value) bool { return hasBatch(db, batch) })
 	})
@@ -40,7 +42,7 @@ func levelImage(w *walker, v reflect.Value) *Image {
 	}
 
 	all := levelWrites{}
-	eachInLevel(from, all.Put)
+	eachLevelDBRow(from, all.Put)
 	for _, batch := range batches {
 		all.replay(batch)
 		w.survey.Uncommitted = append(w.survey.Uncommitted, "leveldb.Batch")
@@ -53,11 +55,11 @@ func levelImage(w *walker, v reflect.Value) *Image {
 		}
 	}
 	slices.SortFunc(rows, func(a, b Part) int { return strings.Compare(a.Name, b.Name) })
-	return w.store(library.LevelDB, join(Table, rows))
+	return w.fileStoreImage(library.LevelDB, join(Table, rows))
 }
 
-// eachInLevel visits the rows of a database, a transaction or a memtable of goleveldb.
-func eachInLevel(from reflect.Value, visit func(key, value []byte)) {
+// eachLevelDBRow visits the rows of a database, a transaction or a memtable of goleveldb.
+func eachLevelDBRow(from reflect.Value, visit func(key, value []byte)) {
 	it := callWithZeros(from.MethodByName("NewIterator"))[0].Interface().(interface {
 		Next() bool
 		Key() []byte
@@ -75,9 +77,9 @@ func eachInLevel(from reflect.Value, visit func(key, value []byte)) {
 	}
 }
 
-// openLevels returns the open databases that the first walk has reached by pointers of a type.
-func (w *walker) openLevels(pointer reflect.Type) (databases []reflect.Value) {
-	for at := range w.reached {
+// openLevelDBs returns the open databases that the first walk has reached by pointers of a type.
+func (w *walker) openLevelDBs(pointer reflect.Type) (databases []reflect.Value) {
+	for at := range w.seenByFirst {
 		if at.typ != pointer || at.length != 0 {
 			continue
 		}
@@ -88,11 +90,12 @@ func (w *walker) openLevels(pointer reflect.Type) (databases []reflect.Value) {
 	return databases
 }
 
+// eachInMemtable visits the entries of a database's memtable, which include overwritten values and deletions.
 func eachInMemtable(db reflect.Value, visit func(key, value []byte)) {
-	mu := open(db.FieldByName("memMu")).Addr().Interface().(*sync.RWMutex)
+	mu := accessible(db.FieldByName("memMu")).Addr().Interface().(*sync.RWMutex)
 	mu.RLock()
 	defer mu.RUnlock()
-	eachInLevel(open(db.FieldByName("mem")).Elem().FieldByName("DB"), visit)
+	eachLevelDBRow(accessible(db.FieldByName("mem")).Elem().FieldByName("DB"), visit)
 }
 
 // levelWrites has the last value that a batch gives each key, or nil for a deletion. It is a leveldb.BatchReplay.
@@ -105,8 +108,8 @@ func (l levelWrites) replay(batch reflect.Value) {
 	batch.MethodByName("Replay").Call([]reflect.Value{reflect.ValueOf(l)})
 }
 
-// hasBatch reports whether each write of a batch is in effect in db, or has been. The memtable still has the recent
-// ones that later writes have replaced.
+// hasBatch reports whether a batch seems to have been written to db: each of its writes is in effect there, or has
+// been. The memtable still has the recent writes that later writes have replaced.
 func hasBatch(db, batch reflect.Value) bool {
 	writes := levelWrites{}
 	writes.replay(batch)
@@ -115,6 +118,7 @@ func hasBatch(db, batch reflect.Value) bool {
 		return ok && isPut == (written != nil) && bytes.Equal(written, value)
 	}
 
+	// missing has the keys whose writes are not yet accounted for. A deletion is accounted for unless the key exists.
 	missing := map[string]bool{}
 	for key, value := range writes {
 		if value != nil {
@@ -122,10 +126,10 @@ func hasBatch(db, batch reflect.Value) bool {
 		}
 	}
 	from := db.Addr()
-	if tx := open(db.FieldByName("tr")); !tx.IsNil() {
+	if tx := accessible(db.FieldByName("tr")); !tx.IsNil() {
 		from = tx
 	}
-	eachInLevel(from, func(key, value []byte) {
+	eachLevelDBRow(from, func(key, value []byte) {
 		if isWrite(key, value, true) {
 			delete(missing, string(key))
 		} else if _, ok := writes[string(key)]; ok {
@@ -133,7 +137,7 @@ func hasBatch(db, batch reflect.Value) bool {
 		}
 	})
 
-	// A key there ends with 8 bytes: 1 for a put or 0 for a deletion, and then its sequence number.
+	// A key in the memtable ends with 8 bytes: 1 for a put or 0 for a deletion, and then its sequence number.
 	eachInMemtable(db, func(key, value []byte) {
 		if end := len(key) - 8; isWrite(key[:end], value, key[end] == 1) {
 			delete(missing, string(key[:end]))

@@ -10,17 +10,19 @@ import (
 // locks holds the mutexes that a memory walk has locked. A machine may have background goroutines that write between
 // commands, so the walk must hold their locks to read safely.
 type locks struct {
-	// giveUp is set to take only the mutexes that become free.
-	giveUp bool
-	held   map[any]bool
-	undo   []func()
+	// skipBusy is set in the last attempt at a walk, which goes on without a mutex that stays locked.
+	skipBusy bool
+	// held has the pointers to the locked mutexes.
+	held map[any]bool
+	// undo has the functions that unlock them.
+	undo []func()
 }
 
 // lockField is a field of a struct that is a mutex.
 type lockField struct {
 	index int
-	// stuck is set once a walk has given up on it, as for a lock that is held from Snapshot to Release. Later walks
-	// wait only briefly, since a search takes thousands.
+	// stuck is set once a walk has given up on the mutex, as on a lock that is held from Snapshot to Release. Later
+	// walks wait only briefly for it, since a search takes thousands.
 	stuck atomic.Bool
 }
 
@@ -41,6 +43,7 @@ func (l *locks) take(v reflect.Value, f *lockField) {
 	if v.IsNil() || l.held[v.Interface()] {
 		return
 	}
+
 	try, undo := func() bool { return true }, func() {}
 	switch mu := v.Interface().(type) {
 	case *sync.Mutex:
@@ -52,13 +55,14 @@ func (l *locks) take(v reflect.Value, f *lockField) {
 		switch {
 		case n < lockWait:
 			time.Sleep(200 * time.Microsecond)
-		case l.giveUp || f.stuck.Load():
+		case l.skipBusy || f.stuck.Load():
 			f.stuck.Store(true)
 			return
 		default:
 			panic(lockBusy{})
 		}
 	}
+
 	if l.held == nil {
 		l.held = map[any]bool{}
 	}
@@ -77,14 +81,15 @@ func (l *locks) release() {
 // since a lock may be held forever, for example after a panic.
 func retryWalk(walk func(isLast bool)) {
 	for n := range lockTries {
-		if !interrupted(func() { walk(n == lockTries-1) }) {
+		if !hitsBusyLock(func() { walk(n == lockTries-1) }) {
 			return
 		}
 		time.Sleep(time.Duration(n) * time.Millisecond)
 	}
 }
 
-func interrupted(walk func()) (was bool) {
+// hitsBusyLock calls walk, and reports whether it has panicked with lockBusy.
+func hitsBusyLock(walk func()) (was bool) {
 	defer func() {
 		if p := recover(); p != nil {
 			if _, was = p.(lockBusy); !was {

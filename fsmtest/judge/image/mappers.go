@@ -8,8 +8,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
+// An SQL mapper, such as GORM, wraps a database in structs with caches and settings, which differ between correct
+// machines. The walk goes through those structs to the database, and skips their other fields.
+
 // isMapperInternal reports whether f is a cache or a setting of an SQL mapper: its struct t leads to a database, and f
-// does not. The fields that do stay in paths, since directives name them. Structs such as gorm.Model are data.
+// does not. The fields that lead to the database stay in paths, since directives name them. A mapper's structs that
+// lead to no database, such as gorm.Model, are data.
 func isMapperInternal(t reflect.Type, f reflect.StructField) bool {
 	if !library.Of(t.PkgPath()).Is(library.Mapper) || !leadsToSQL(t, map[reflect.Type]bool{}) {
 		return false
@@ -52,8 +56,8 @@ func gormImage(w *walker, v reflect.Value) *Image {
 	if statement := v.FieldByName("Statement"); !statement.IsNil() {
 		pool := statement.Elem().FieldByName("ConnPool")
 		if _, isTransaction := pool.Interface().(driver.Tx); isTransaction {
-			return w.transactionBeside(v.FieldByName("Config").Elem().FieldByName("ConnPool"), v)
+			return w.transactionWithDB(v.FieldByName("Config").Elem().FieldByName("ConnPool"), v)
 		}
 	}
-	return w.fields(v, w.layoutOf(v.Type()))
+	return w.walkStruct(v, w.infoOf(v.Type()))
 }

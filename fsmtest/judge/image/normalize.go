@@ -2,42 +2,50 @@ package image
 
 import "slices"
 
-// normalizer removes the layout of containers from the image of a walk. It needs the whole image, since an element may
-// be reached before its container. Its result is a graph, in which pointers that close cycles lead to their targets.
+// normalizer removes layout from the image of a walk: the internal arrangement of containers, such as the shape of a
+// tree, which differs between correct machines. It runs after the walk, since an element may be reached before its
+// container. Its result is a graph that may have cycles, which an unfolder then removes.
 type normalizer struct {
 	*walker
-	// rewritten has the result for each pending image, and elements that for a tree's node without its links.
-	rewritten, elements map[*Image]*Image
+	// rewritten has the result for each unnormalized image.
+	rewritten map[*Image]*Image
+	// elements has, for each node of a binary tree, the result for that node without its links.
+	elements map[*Image]*Image
 	// cyclic has the results that lead to a cycle.
 	cyclic []*Image
 
-	// places has the position of each element of a heap.
-	places    map[*Image]int
+	// heapIndices has the position of each element of a heap, if the element has an index field.
+	heapIndices map[*Image]int
+	// sentinels has the nodes of binary trees that stand for nil.
 	sentinels map[*Image]bool
-	// graphs has the types that look like the nodes of a binary tree, but whose links form a cycle.
-	graphs map[*layout]bool
-	// field is the innermost field around the current value, and guesses has what was taken for layout.
-	field   fieldOf
-	guesses map[guess]bool
-	// steps is the number of nodes that may still be visited. Versions of a tree may share most of them, and each node
-	// of a graph that looks like a skip list may lead through all others.
+	// cyclicTypes has the types that look like the nodes of a binary tree, but whose links form a cycle.
+	cyclicTypes map[*typeInfo]bool
+	// field is the innermost field around the current value.
+	field structField
+	// guesses has the layouts that were removed, for Survey.Layouts.
+	guesses map[layoutGuess]bool
+	// steps is the number of nodes that may still be visited. The walk's own bound does not suffice: versions of a tree
+	// may share most of their nodes, and each node of a graph that looks like a skip list may lead through all others.
 	steps int
 }
 
-type fieldOf struct{ owner, name string }
+// structField names a field: owner is the struct's type, and name begins with a dot.
+type structField struct{ owner, name string }
 
-type guess struct {
+// layoutGuess says that a field holds a layout, such as "the order of a heap".
+type layoutGuess struct {
 	layout string
-	fieldOf
+	structField
 }
 
 // normalize returns the final image of a walk. It reports false if the walk must be repeated.
 func (w *walker) normalize(root *Image) (_ *Image, ok bool) {
-	if !root.is(pending) {
+	if !root.is(unnormalized) {
 		return root, true
 	}
-	n := normalizer{walker: w, rewritten: map[*Image]*Image{}, elements: map[*Image]*Image{}, places: map[*Image]int{},
-		sentinels: map[*Image]bool{}, graphs: map[*layout]bool{}, guesses: map[guess]bool{}, steps: MaxParts}
+	n := normalizer{walker: w, rewritten: map[*Image]*Image{}, elements: map[*Image]*Image{},
+		heapIndices: map[*Image]int{}, sentinels: map[*Image]bool{}, cyclicTypes: map[*typeInfo]bool{},
+		guesses: map[layoutGuess]bool{}, steps: MaxParts}
 	if !n.prepare() {
 		return nil, false
 	}
@@ -61,22 +69,24 @@ func (n *normalizer) step() {
 	}
 }
 
-// prepare finds the sentinels and cycles of trees, and the elements of heaps. It reports false if the walk did not know
-// that the index in such an element may be layout.
+// prepare finds the sentinels and cycles of trees, and the elements of heaps. It reports false if the walk has passed
+// an element of a heap without knowing that its index field may be layout. The type then has shape.inHeap set, so a
+// repeated walk knows.
 func (n *normalizer) prepare() (ok bool) {
 	heaps := n.heaps
-	for _, m := range n.shaped {
-		if m.how.isNode {
+	for _, m := range n.layoutStructs {
+		if m.info.isNode {
 			n.findSentinel(m)
 		}
-		if i := m.how.find(heapRole); i >= 0 {
+		if i := m.info.find(heapRole); i >= 0 {
 			heaps = append(heaps, heapList(m.Parts[i].Image).Parts)
 		}
 	}
 
+	// The search for cycles needs all sentinels, which would look like cycles.
 	isOnPath := map[*Image]bool{}
-	for _, m := range n.shaped {
-		if m.how.isNode {
+	for _, m := range n.layoutStructs {
+		if m.info.isNode {
 			n.findCycle(m, isOnPath)
 		}
 	}
@@ -84,10 +94,10 @@ func (n *normalizer) prepare() (ok bool) {
 	ok = true
 	for _, heap := range heaps {
 		for i, p := range heap {
-			if element := target(p.Image); element.how.find(indexRole) >= 0 {
-				element.how.inHeap.Store(true)
-				n.places[element] = i
-				ok = ok && element.is(pending) // if it is, rewrite visits it
+			if element := target(p.Image); element.info.find(indexRole) >= 0 {
+				element.info.inHeap.Store(true)
+				n.heapIndices[element] = i
+				ok = ok && element.is(unnormalized) // rewrite visits only such images
 			}
 		}
 	}
@@ -96,13 +106,13 @@ func (n *normalizer) prepare() (ok bool) {
 
 // resolve returns the target of a back edge, and any other image as it is.
 func resolve(m *Image) *Image {
-	for m.is(back) && m.link != nil {
+	for m.is(backEdge) && m.link != nil {
 		m = m.link
 	}
 	return m
 }
 
-// target is like resolve, but also looks into an interface.
+// target is like resolve, but also returns the value inside an interface.
 func target(m *Image) *Image {
 	if m = resolve(m); m.is(boxed) {
 		return resolve(m.link)
@@ -114,17 +124,17 @@ func target(m *Image) *Image {
 func (n *normalizer) rewrite(m *Image) *Image {
 	m = resolve(m)
 	switch {
-	case !m.is(pending):
+	case !m.is(unnormalized):
 		return m
-	case m.is(back): // a pointer to itself, or into a container that could not be read
+	case m.is(backEdge): // a pointer to itself, or into a container that could not be read
 		return NewLeaf(Leaf, m.Text, false)
 	case m.is(boxed):
 		return n.build(n.rewritten, m, func() *Image { return box(n.rewrite(m.link), m.typ) })
-	case m.how != nil && m.how.isNode && !n.graphs[m.how]:
+	case m.info != nil && m.info.isNode && !n.cyclicTypes[m.info]:
 		return n.tree(m)
 	}
 	return n.build(n.rewritten, m, func() *Image {
-		if m.how == nil {
+		if m.info == nil {
 			return n.collection(m, m.Parts)
 		}
 		if out := n.bTree(m); out != nil {
@@ -134,25 +144,26 @@ func (n *normalizer) rewrite(m *Image) *Image {
 	})
 }
 
-// build returns the result of create for m, which known remembers. The parts of that result may lead back to it.
+// build returns the result of create for m, and caches it in known. The parts of that result may lead back to m, so a
+// placeholder is cached first, and filled in afterwards.
 func (n *normalizer) build(known map[*Image]*Image, m *Image, create func() *Image) *Image {
 	out := known[m]
 	if out == nil {
-		out = &Image{traits: pending}
+		out = &Image{traits: unnormalized}
 		known[m] = out
-		if *out = *create(); out.is(pending) {
+		if *out = *create(); out.is(unnormalized) {
 			n.cyclic = append(n.cyclic, out)
 		}
 	}
 	return out
 }
 
-// box is withType for a value that may be unfinished.
+// box is like withType, but in may be a placeholder of build that is not yet filled in.
 func box(in *Image, typ string) *Image {
-	if !in.is(pending) {
+	if !in.is(unnormalized) {
 		return withType(in, typ)
 	}
-	return &Image{traits: pending | boxed, typ: typ, Parts: []Part{{Image: in}}}
+	return &Image{traits: unnormalized | boxed, typ: typ, Parts: []Part{{Image: in}}}
 }
 
 // rejoin returns an image like m with other parts.
@@ -162,14 +173,14 @@ func rejoin(m *Image, parts []Part) *Image {
 	}
 	out := join(m.Form, parts)
 	out.owner = m.owner
-	out.traits |= m.traits &^ pending
+	out.traits |= m.traits &^ unnormalized
 	return out
 }
 
-// join is like rejoin, for a result that no image of the walk stands for.
+// join is like rejoin, and also adds the result to n.cyclic if it leads to a cycle.
 func (n *normalizer) join(like *Image, parts []Part) *Image {
 	out := rejoin(like, parts)
-	if out.is(pending) {
+	if out.is(unnormalized) {
 		n.cyclic = append(n.cyclic, out)
 	}
 	return out
@@ -177,8 +188,8 @@ func (n *normalizer) join(like *Image, parts []Part) *Image {
 
 // collection returns an image like m of the given parts without their layout.
 func (n *normalizer) collection(m *Image, parts []Part) *Image {
-	if m.is(heaped) && len(parts) > 1 {
-		n.note("the order of a heap")
+	if m.is(fromHeap) && len(parts) > 1 {
+		n.noteLayout("the order of a heap")
 	}
 	out := make([]Part, len(parts))
 	for i, p := range parts {
@@ -187,36 +198,40 @@ func (n *normalizer) collection(m *Image, parts []Part) *Image {
 	return n.join(m, out)
 }
 
-func (n *normalizer) note(layout string) { n.guesses[guess{layout, n.field}] = true }
+// noteLayout records that a layout was removed from the current field.
+func (n *normalizer) noteLayout(layout string) { n.guesses[layoutGuess{layout, n.field}] = true }
 
-// enter makes the i-th field of the struct m the current one, unless a library's field would hide the user's.
-func (n *normalizer) enter(m *Image, i int, outer fieldOf) {
+// enterField makes the i-th field of the struct m the current field. A library's field does not replace outer, the
+// enclosing field, unless there is none.
+func (n *normalizer) enterField(m *Image, i int, outer structField) {
 	n.field = outer
-	if m.is(own) || outer.owner == "" {
-		n.field = fieldOf{m.owner, m.Parts[i].Name}
+	if m.is(ownType) || outer.owner == "" {
+		n.field = structField{m.owner, m.Parts[i].Name}
 	}
 }
 
-// record returns the struct m without layout. For the node of a binary tree, that is its element.
+// record returns the struct m without layout, by the role of each field. For the node of a binary tree, that is its
+// element, without the links.
 func (n *normalizer) record(m *Image) *Image {
 	outer := n.field
 	parts := make([]Part, 0, len(m.Parts))
 	for i, p := range m.Parts {
-		n.enter(m, i, outer)
+		n.enterField(m, i, outer)
 
-		switch m.how.fields[i].role {
+		switch m.info.fields[i].role {
 		case leftRole, rightRole, sidesRole, parentRole:
-			if !n.graphs[m.how] {
+			if !n.cyclicTypes[m.info] {
 				continue
 			}
 			p.Image = n.rewrite(p.Image)
 		case layoutRole:
-			n.note("the bookkeeping of a container")
+			n.noteLayout("the bookkeeping of a container")
 			continue
 		case balanceRole:
-			p.Image = derived(p.Image, balancing{n, i}.formulas(m))
+			p.Image = derived(p.Image, balanceField{n, i}.formulas(m))
 		case colorRole:
-			p.Image = derived(p.Image, formulasOf(balancing{n, i}.isColored(m, 0), balancing{n, i}.isColored(m, 1)))
+			p.Image = derived(p.Image,
+				formulasOf(balanceField{n, i}.isColored(m, 0), balanceField{n, i}.isColored(m, 1)))
 		case towerRole:
 			p.Image = n.rewrite(n.lowestLink(m, resolve(p.Image)))
 		case levelRole:
@@ -224,12 +239,12 @@ func (n *normalizer) record(m *Image) *Image {
 		case heapRole:
 			p.Image = n.heap(p.Image)
 		case indexRole:
-			place, inHeap := n.places[m]
+			place, inHeap := n.heapIndices[m]
 			index := integer(p.Image)
 			p.Image = derived(p.Image, formulasOf(inHeap && index == place, inHeap && index == place+1))
 		case bucketsRole:
-			n.note("the buckets of a hash table")
-			p.Image = n.join(bagImage, n.gather(nil, p.Image, map[*Image]bool{}))
+			n.noteLayout("the buckets of a hash table")
+			p.Image = n.join(unorderedTemplate, n.appendHashEntries(nil, p.Image, map[*Image]bool{}))
 		default:
 			p.Image = n.rewrite(p.Image)
 		}
@@ -239,21 +254,23 @@ func (n *normalizer) record(m *Image) *Image {
 	return rejoin(m, parts)
 }
 
-// These stand for the results that collection and join build.
+// These templates give their form and traits to the results of collection and join.
 var (
-	bagImage  = emptyList.with(unordered)
-	heapImage = emptyList.with(unordered | heaped)
+	unorderedTemplate = emptyList.with(unordered)
+	heapTemplate      = emptyList.with(unordered | fromHeap)
 )
 
-// heap returns the elements in the field of a struct that is a heap.
+// heap returns the elements of a struct that is a heap, as an unordered list. field is the struct's field that holds
+// them.
 func (n *normalizer) heap(field *Image) *Image {
 	if list := heapList(field); list.Form == List {
-		return n.collection(heapImage, list.Parts)
+		return n.collection(heapTemplate, list.Parts)
 	}
 	return n.rewrite(field) // bytes, or a hash of many numbers
 }
 
-// heapList returns the list of elements in the field of a struct that is a heap.
+// heapList returns the list of elements in the field of a struct that is a heap. The field may be a slice, or a
+// library's list around a slice.
 func heapList(field *Image) *Image {
 	field = resolve(field)
 	if field.Form == Table { // a library's list, whose iteration method passes an index with each element

@@ -6,23 +6,28 @@ import (
 	"strings"
 )
 
-// Place locates the value of a difference in other images of the same machine.
+// Place locates the value of a difference, so that the same value can be looked up in other images of the machine, such
+// as earlier ones.
 type Place struct {
-	// Steps has the names of the parts that lead to it.
+	// Steps has the names of the parts that lead to the value.
 	Steps []string
-	// Element, unless it is 0, is the Sum of an element of the list at Steps. It stands for a position that would move.
+	// Element, unless it is 0, is the Sum of an element of the list at Steps. It identifies the element in place of an
+	// index, which would change when other elements come and go.
 	Element uint64
-	// Inside a database, Store is the Kind of that, and Table the step to the table or the top-level bucket.
-	Store, Table string
+	// Store is the Difference.Kind of the enclosing database, or "".
+	Store string
+	// Table is the step to the enclosing table or top-level bucket of that database, or "".
+	Table string
 }
 
-// Each calls found for all the differences of which Distinct lists a few.
+// Each is like Distinct, but has no bound: it calls found for every difference, with its Place.
 func Each(a, b *Image, found func(Difference, Place)) {
-	d := distinction{kinds: map[string]Difference{}, entered: map[visit]bool{}, each: found}
-	d.compare(Difference{Before: a, After: b, Stored: a.is(stored) || b.is(stored)})
+	d := differ{kinds: map[string]Difference{}, entered: map[visit]bool{}, each: found}
+	d.compare(Difference{Before: a, After: b, Stored: a.is(storeRoot) || b.is(storeRoot)})
 }
 
-// Sum returns a hash of the value at the place in m, or 0 if there is none.
+// Sum returns a hash of the value at the place in m, or 0 if there is none. For an Element, it returns the number of
+// such elements in the list.
 func (p Place) Sum(m *Image) (sum uint64) {
 	for _, step := range p.Steps {
 		m = m.part(step)
@@ -31,7 +36,7 @@ func (p Place) Sum(m *Image) (sum uint64) {
 		return 0
 	}
 	if p.Element == 0 {
-		return Mix(m.Sum, 1) // that of an empty collection is 0
+		return Mix(m.Sum, 1) // an empty collection has the Sum 0, and must differ from none
 	}
 
 	for _, element := range m.Parts {

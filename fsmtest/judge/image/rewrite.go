@@ -7,8 +7,12 @@ import (
 	"strings"
 )
 
-// Rewrite returns m with each value replaced by the result of change, from the root down. field is as in Difference if
-// the value is that of a field, and otherwise "". If change returns nil for a part, the part is left out.
+// This file derives images from images, so that a caller can leave out or replace values before it compares. It also
+// makes images of JSON texts, so that stored JSON is compared member by member.
+
+// Rewrite returns m with each value replaced by the result of change, from the root down. If the value is in a struct's
+// field, change gets that field's name, such as "fsm.cache", and otherwise "". If change returns nil for a part, the
+// part is left out.
 func Rewrite(m *Image, change func(field string, value *Image) *Image) *Image {
 	done := map[*Image]*Image{}
 
@@ -34,7 +38,7 @@ func Rewrite(m *Image, change func(field string, value *Image) *Image) *Image {
 				continue
 			}
 
-			// OfJSON leaves out an object without members too.
+			// An object whose members were all removed is left out too, as OfJSON leaves out an object without members.
 			isEmptied := value.Form == Table && len(value.Parts) == 0 && len(p.Parts) > 0
 			if !isEmptied || m.Form == List {
 				parts = append(parts, Part{p.Name, value})
@@ -46,7 +50,7 @@ func Rewrite(m *Image, change func(field string, value *Image) *Image) *Image {
 	return rewrite("", m)
 }
 
-// withParts returns m, or a copy if its parts are others.
+// withParts returns a copy of m with the given parts, or m itself if it already has them.
 func (m *Image) withParts(parts []Part) *Image {
 	if slices.Equal(parts, m.Parts) {
 		return m
@@ -68,8 +72,8 @@ func (m *Image) withParts(parts []Part) *Image {
 const JSONOwner = "(JSON)"
 
 // OfJSON returns the image of a JSON object or array, or nil if text is neither. It leaves out the members that are
-// zero, since a struct decodes alike without them. Only the outermost objects are taken for structs: others may be maps,
-// whose keys must not get into a Kind.
+// zero, since a struct decodes alike without them. Only the outermost objects are taken for structs: inner objects may
+// be maps, whose keys must not get into a Kind.
 func OfJSON(text string) *Image {
 	if text == "" || text[0] != '{' && text[0] != '[' || !json.Valid([]byte(text)) {
 		return nil
@@ -98,6 +102,7 @@ func jsonImage(value any, object Form) *Image {
 		}
 		return join(List, parts)
 	case map[string]any:
+		// The members of a set are all zero, but their presence is data.
 		keepsAll := object == Table && isSet(value)
 		for name, member := range value {
 			p := Part{keyName(name), jsonImage(member, Table)}
@@ -113,10 +118,11 @@ func jsonImage(value any, object Form) *Image {
 		out := join(object, parts)
 		if object == Record {
 			out.owner = JSONOwner
-			out.traits |= own
+			out.traits |= ownType
 		}
 		return out
 	}
+
 	return nilImage
 }
 

@@ -44,7 +44,7 @@ func (s *set) Each(visit func(int)) {
 func TestRuleOnValues(t *testing.T) {
 	now := time.Now()
 	east := time.FixedZone("A", 60)
-	long := bytes.Repeat([]byte("a"), maxShown)
+	long := bytes.Repeat([]byte("a"), hashedLength)
 	numbers := map[int]bool{}
 	for i := range 100 {
 		numbers[i] = true
@@ -71,8 +71,9 @@ func TestRuleOnValues(t *testing.T) {
 		{name: "offset", a: now.UTC(), b: now.In(east), differ: true},
 		{name: "name of an offset", a: now.In(time.FixedZone("", 60)), b: now.In(east)},
 		{name: "big float", a: big.NewFloat(1), b: big.NewFloat(1 + 1e-14), differ: true},
-		{name: "long bytes", a: append(long[:maxShown:maxShown], 1), b: append(long[:maxShown:maxShown], 2), differ: true},
-		{name: "many numbers", a: make([]int, maxShown), b: append(make([]int, maxShown-1), 1), differ: true},
+		{name: "long bytes", a: append(long[:hashedLength:hashedLength], 1),
+			b: append(long[:hashedLength:hashedLength], 2), differ: true},
+		{name: "many numbers", a: make([]int, hashedLength), b: append(make([]int, hashedLength-1), 1), differ: true},
 		{name: "type of a key", a: map[any]int{1: 1}, b: map[any]int{1.0: 1}, differ: true},
 		{name: "type of a key in a sync.Map", a: syncMap(1, 1), b: syncMap(int64(1), 1), differ: true},
 		{name: "equal keys", a: map[*int]int{new(int): 1, new(int): 2}, b: map[*int]int{new(int): 2, new(int): 1}},
@@ -191,7 +192,7 @@ func TestLockThatStaysHeldIsRemembered(t *testing.T) {
 	}
 
 	attempts := 0
-	r.rules().read(nil, func(w *walker) *Image {
+	r.compiled().read(nil, func(w *walker) *Image {
 		attempts++
 		return w.walkAny(m)
 	})

@@ -9,50 +9,55 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// Machines may hold equal elements in containers of different shapes: a skip list draws its levels at random, and a
-// tree's rotations follow the order of insertion. This file recognizes such containers by their types, as package
-// gostate does for twins under WebAssembly. A wrong guess hides a defect, so in the user's own types a name only makes
-// a field a candidate, which the links must confirm.
+// Correct machines may hold equal elements in containers of different layouts: a skip list chooses its levels at
+// random, and a tree's rotations follow the order of insertion. This file recognizes such containers by their types, as
+// package gostate does for twins under WebAssembly, and gives their fields roles. normalize.go then removes the layout.
+//
+// A wrong guess hides a defect. In the user's own types, a name therefore only makes a field a candidate, which the
+// links must confirm (derived.go).
 
-// shape is what a struct's type says about its layout.
+// shape is the classification of a struct type: which kind of container it belongs to, if any.
 type shape struct {
-	// hasLayout is set if a field has a role other than data or an index.
-	hasLayout       bool
-	isNode, isBTree bool
-	// inHeap is set once a struct with an index was seen in a heap.
+	// hasLayout is set if a field has a role other than dataRole and indexRole.
+	hasLayout bool
+	// isNode is set for the node of a binary tree.
+	isNode bool
+	// isBTree is set for a struct that may be the node of a B-tree.
+	isBTree bool
+	// inHeap is set once a struct of this type, which has an index field, was seen in a heap.
 	inHeap atomic.Bool
 }
 
-// role is what a field is for.
+// role says what a field is for in a container.
 type role uint8
 
 const (
-	dataRole   role = iota
-	layoutRole      // a library's bookkeeping
+	dataRole   role = iota // the program's data
+	layoutRole             // a library's bookkeeping, which is always layout
 
-	leftRole // the links of a binary tree
-	rightRole
-	sidesRole // an array of both
-	parentRole
-	balanceRole // layout if it follows from those links
-	colorRole
+	leftRole    // the link to the left child in a binary tree
+	rightRole   // the link to the right child
+	sidesRole   // an array of both links
+	parentRole  // the link to the parent
+	balanceRole // a height, size or the like; layout if it follows from the links
+	colorRole   // the color in a red-black tree; layout if it keeps that tree's rules
 
-	childrenRole // of a B-tree
-	itemsRole
+	childrenRole // the child nodes in a B-tree
+	itemsRole    // a slice of items in a B-tree's node
 
-	towerRole // the links of a skip list
-	levelRole // layout if it follows from them
+	towerRole // the links of a skip list's node, one for each level
+	levelRole // the level of a skip list or its node; layout if it follows from the links
 
 	heapRole  // the elements of a struct that is a heap
-	indexRole // layout if it is the position in a heap
+	indexRole // a number that is layout if it is the struct's position in a heap
 
-	bucketsRole // of a hash table with a random seed
+	bucketsRole // the buckets of a hash table with a random seed
 )
 
-// find returns the position of the first field with a role, or -1. how may be nil.
-func (how *layout) find(r role) int {
-	for i := 0; how != nil && i < len(how.fields); i++ {
-		if how.fields[i].role == r {
+// find returns the position of the first field with a role, or -1. info may be nil.
+func (info *typeInfo) find(r role) int {
+	for i := 0; info != nil && i < len(info.fields); i++ {
+		if info.fields[i].role == r {
 			return i
 		}
 	}
@@ -60,18 +65,18 @@ func (how *layout) find(r role) int {
 }
 
 // findShape gives the fields of the struct t their roles.
-func (r *rules) findShape(how *layout, t reflect.Type) {
+func (r *compiledRule) findShape(info *typeInfo, t reflect.Type) {
 	isLibrary := t.Name() != "" && !r.isOwn(t.PkgPath())
-	how.isNode = findLinks(how, t)
-	how.isBTree = !how.isNode && findChildren(how, t)
+	info.isNode = findLinks(info, t)
+	info.isBTree = !info.isNode && findChildren(info, t)
 	heap := heapField(t, isLibrary)
 	hasSeed := anyField(t, 0, func(f reflect.StructField) bool { return f.Type.PkgPath() == "hash/maphash" })
 
-	for i := range how.fields {
-		f := &how.fields[i]
+	for i := range info.fields {
+		f := &info.fields[i]
 		number := isNumber(f.Type)
 		isLevel := number && library.LevelName.MatchString(f.Name)
-		balances := how.isNode && (isLevel || number && library.ShapeName.MatchString(f.Name))
+		balances := info.isNode && (isLevel || number && library.ShapeName.MatchString(f.Name))
 
 		switch {
 		case f.role != dataRole:
@@ -90,19 +95,20 @@ func (r *rules) findShape(how *layout, t reflect.Type) {
 		case f.Name == heap:
 			f.role = heapRole
 		case hasSeed && isList(f.Type) && !isNumber(f.Type.Elem()) && f.Type.Elem().Kind() != reflect.String:
-			f.role = bucketsRole // any such list may be, which errs towards a pass if only its order differs
+			f.role = bucketsRole // if the list is no buckets, a difference in its order is missed
 		}
-		how.hasLayout = how.hasLayout || f.role != dataRole && f.role != indexRole
+		info.hasLayout = info.hasLayout || f.role != dataRole && f.role != indexRole
 	}
 }
 
 // findLinks marks the links of a binary tree's node, and reports whether t is one.
 //
 // The nodes of a doubly linked list have two links too, so these must be an array or be named like left and right.
-// Other names err towards a violation. A tree whose shape is data, such as an expression, errs towards a pass.
-func findLinks(how *layout, t reflect.Type) bool {
-	roles := make([]role, len(how.fields))
-	for i, f := range how.fields {
+// A tree with other names is compared link by link, which may cause a false violation. If a tree's shape is data, as
+// in an expression, a difference in that shape is missed, unless Rule.StrictTrees detects it.
+func findLinks(info *typeInfo, t reflect.Type) bool {
+	roles := make([]role, len(info.fields))
+	for i, f := range info.fields {
 		roles[i] = linkRole(t, f.StructField)
 	}
 	if !areLinks(roles) {
@@ -110,15 +116,17 @@ func findLinks(how *layout, t reflect.Type) bool {
 	}
 
 	for i, r := range roles {
-		how.fields[i].role = r
+		info.fields[i].role = r
 	}
 	return true
 }
 
+// areLinks reports whether the roles include links to both children.
 func areLinks(roles []role) bool {
 	return slices.Contains(roles, sidesRole) || slices.Contains(roles, leftRole) && slices.Contains(roles, rightRole)
 }
 
+// linkRole returns the role of the field f if it is a link in a binary tree of the nodes t, and otherwise dataRole.
 func linkRole(t reflect.Type, f reflect.StructField) role {
 	switch {
 	case f.Type.Kind() == reflect.Array && f.Type.Len() == 2 && pointsTo(f.Type.Elem(), t):
@@ -135,9 +143,9 @@ func linkRole(t reflect.Type, f reflect.StructField) role {
 }
 
 // findChildren marks the children and items of a struct that may be the node of a B-tree, and reports whether t is one.
-func findChildren(how *layout, t reflect.Type) bool {
+func findChildren(info *typeInfo, t reflect.Type) bool {
 	var children, items []int
-	for i, f := range how.fields {
+	for i, f := range info.fields {
 		list := f.Type
 		if list.Kind() == reflect.Pointer {
 			list = list.Elem()
@@ -153,9 +161,9 @@ func findChildren(how *layout, t reflect.Type) bool {
 		return false
 	}
 
-	how.fields[children[0]].role = childrenRole
+	info.fields[children[0]].role = childrenRole
 	for _, i := range items {
-		how.fields[i].role = itemsRole
+		info.fields[i].role = itemsRole
 	}
 	return true
 }
@@ -163,14 +171,15 @@ func findChildren(how *layout, t reflect.Type) bool {
 // isTower reports whether f is a list of links to nodes that have a field of the same type.
 //
 // The children of a tree have such a type too, so the name must suggest a skip list, and lowestLink checks the links.
-// A tower with an unusual name is compared in full, which errs towards a violation.
+// A tower with an unusual name is compared in full, which may cause a false violation.
 func isTower(f reflect.StructField) bool {
 	hasType := func(other reflect.StructField) bool { return other.Type == f.Type }
 	return isList(f.Type) && library.TowerName.MatchString(f.Name) && anyField(f.Type, 2, hasType)
 }
 
 // isBookkeeping reports whether the field f of a library's struct t is a level, a seed or a scratch pointer of a skip
-// list or a tree. Those follow from no links, so the name is enough. That errs towards a pass if the field holds data.
+// list or a tree. No links can confirm those, so the name is enough. If the field holds data, a difference in it is
+// missed.
 func isBookkeeping(t reflect.Type, f reflect.StructField) bool {
 	if isNumber(f.Type) && library.LevelName.MatchString(f.Name) || library.GeneratorName.MatchString(f.Name) {
 		return anyField(t, 2, isTower) || anyField(t, 0, isTree)
@@ -244,7 +253,7 @@ func pointsTo(pointer, t reflect.Type) bool {
 
 func isList(t reflect.Type) bool { return t.Kind() == reflect.Slice || t.Kind() == reflect.Array }
 
-// isNumber reports whether t is a real number or a flag.
+// isNumber reports whether t is a real number or a bool.
 func isNumber(t reflect.Type) bool {
 	return reflect.Bool <= t.Kind() && t.Kind() <= reflect.Float64 && t.Kind() != reflect.Uintptr
 }

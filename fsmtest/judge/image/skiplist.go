@@ -2,37 +2,44 @@ package image
 
 import "slices"
 
-// holderOf returns the struct with a tower that m is, or leads to within depth fields. It returns nil if there is none.
-func holderOf(m *Image, depth int) *Image {
+// A skip list chooses the height of each node at random, so correct machines with the same elements have different
+// links. A node's "tower" is its list of links, one for each level. The lowest links visit all elements in order, so
+// this file reduces each tower to its lowest link.
+
+// towerOwner returns the struct with a tower that m is, or leads to within depth fields. It returns nil if there is
+// none.
+func towerOwner(m *Image, depth int) *Image {
 	m = resolve(m)
-	if m.how.find(towerRole) >= 0 {
+	if m.info.find(towerRole) >= 0 {
 		return m
 	}
 	for i := 0; m.Form == Record && depth > 0 && i < len(m.Parts); i++ {
-		if holder := holderOf(m.Parts[i].Image, depth-1); holder != nil {
+		if holder := towerOwner(m.Parts[i].Image, depth-1); holder != nil {
 			return holder
 		}
 	}
 	return nil
 }
 
-// linksOf returns the tower of a result of holderOf.
+// linksOf returns the links in the tower of a struct that towerOwner has returned.
 func linksOf(holder *Image) []Part {
-	return resolve(holder.Parts[holder.how.find(towerRole)].Image).Parts
+	return resolve(holder.Parts[holder.info.find(towerRole)].Image).Parts
 }
 
 // linkDepth bounds the fields between a link and the next tower. A link may be a struct, and a node may embed a tower.
 const linkDepth = 2
 
-// lowestLink returns the first link of the tower in the struct m. It returns the tower itself if another link leads to
-// a node that the first does not, as in a trie or a graph.
+// lowestLink returns the first link of the tower in the struct m. It returns the tower itself if a higher link leads to
+// a node that the chain of lowest links does not reach. The struct is then no skip list, but perhaps a trie or a graph.
 func (n *normalizer) lowestLink(m, tower *Image) *Image {
 	if len(tower.Parts) == 0 && !tower.Unread {
 		return nilImage
 	}
+
+	// ahead has the targets of the links that the walk along the lowest level has not met yet.
 	ahead := map[*Image]bool{}
 	for level, link := range tower.Parts {
-		holder := holderOf(link.Image, linkDepth)
+		holder := towerOwner(link.Image, linkDepth)
 		if !mayBeLink(m, resolve(link.Image), holder, level) {
 			return tower
 		}
@@ -42,7 +49,7 @@ func (n *normalizer) lowestLink(m, tower *Image) *Image {
 
 	seen := map[*Image]bool{nil: true}
 	for links := tower.Parts; len(ahead) > 0 && len(links) > 0; {
-		next := holderOf(links[0].Image, linkDepth)
+		next := towerOwner(links[0].Image, linkDepth)
 		if seen[next] {
 			break
 		}
@@ -56,13 +63,16 @@ func (n *normalizer) lowestLink(m, tower *Image) *Image {
 	}
 
 	if len(tower.Parts) > 1 {
-		n.note("the levels of a skip list")
+		n.noteLayout("the levels of a skip list")
 	}
 	return tower.Parts[0].Image
 }
 
-// mayBeLink reports whether an element of the tower in m, which leads to holder, may be the link of a level. A road's
-// lanes that point back to it are none, nor are elements with other data than a link's span.
+// mayBeLink reports whether link, the element at a level of the tower in m, may be a skip list's link. holder is the
+// node that it leads to, or nil.
+//
+// A link to no node may hold only numbers besides its nil pointer, such as a span. Any other link must lead to a node
+// that is tall enough. A list of structs that point back to m, such as the lanes of a road, is no tower.
 func mayBeLink(m, link, holder *Image, level int) bool {
 	if holder == nil {
 		isEnd := func(p Part) bool { return isNil(p.Image) }
@@ -73,20 +83,23 @@ func mayBeLink(m, link, holder *Image, level int) bool {
 	return (height > level || height == 0) && (holder != m || link == m)
 }
 
-// levelFormulas returns the formulas for a part of m that is the level of a skip list or of its node. It may count from
-// 0 or from 1.
+// levelFormulas returns the formulas (derived.go) that give a part of m, which may be the level of a skip list or of
+// its node. The level may be the number of links, or the number of links in use, and may count from 0 or from 1.
 func levelFormulas(m *Image, part int) formulas {
-	holder := holderOf(m, 1)
+	holder := towerOwner(m, 1)
 	if holder == nil {
 		return 0
 	}
+
+	// used is the number of links up to the highest that leads to a node.
 	links := linksOf(holder)
 	used := len(links)
-	for used > 0 && holderOf(links[used-1].Image, linkDepth) == nil {
+	for used > 0 && towerOwner(links[used-1].Image, linkDepth) == nil {
 		used--
 	}
 
-	// In an array of links, the highest of a node's are nil if no later node is as tall.
+	// If the tower is an array, a node may be taller than its used links: its highest links are nil if no later node is
+	// as tall. So a greater height is accepted if no node along the highest used link is taller than used.
 	level, top := integer(m.Parts[part].Image), max(used, 1)
 	isHeight := func(base int) bool {
 		height := level + base
@@ -95,7 +108,7 @@ func levelFormulas(m *Image, part int) formulas {
 		}
 
 		seen := map[*Image]bool{nil: true}
-		next := func(node *Image) *Image { return nodeLike(m, partAt(linksOf(node), top-1)) }
+		next := func(node *Image) *Image { return linkedNode(m, partAt(linksOf(node), top-1)) }
 		for at := next(m); !seen[at]; at = next(at) {
 			seen[at] = true
 			if integer(at.Parts[part].Image)+base > used {

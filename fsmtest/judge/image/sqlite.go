@@ -10,20 +10,21 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// sqliteImage captures the schema and rows of an SQLite database. It sends nothing to another driver, and waits for no
-// lock.
+// sqliteImage captures the schema and rows of the SQLite database behind an sql.DB. It sends no query to a driver of
+// another database, and waits for no lock.
 func sqliteImage(w *walker, v reflect.Value) *Image {
 	db := v.Addr().Interface().(*sql.DB)
 	if !hasSQLiteDriver(db) {
 		panic("its driver is not for SQLite")
 	}
 
-	if w.survey != nil && !w.isSecond && db.Stats().InUse > 0 { // a transaction may have locked it
+	// A connection in use may have a transaction that has locked the database. The second walk reads through it.
+	if w.survey != nil && !w.isSecond && db.Stats().InUse > 0 {
 		w.needsSecond = true
 		return skippedImage
 	}
 	if w.isSecond && w.pools == nil {
-		w.readHeld()
+		w.readHeldConnections()
 	}
 	if known := w.pools[db]; known != nil {
 		return known
@@ -58,7 +59,7 @@ func (w *walker) sqlite(db *sql.DB) *Image {
 	conn, isNew, err := connect(db)
 	switch {
 	case err != nil && err.Error() == "sql: database is closed":
-		return w.store(library.SQLite, closedImage)
+		return w.fileStoreImage(library.SQLite, closedImage)
 	case err != nil:
 		panic(err)
 	}
@@ -74,8 +75,8 @@ func (w *walker) sqlite(db *sql.DB) *Image {
 	return w.sqliteFile(conn, isNew && pool.InUse > 0)
 }
 
-// sqliteFile returns the image of a connection's main database. Two handles of one file share it. isExtra is set for a
-// new connection beside one that the machine holds.
+// sqliteFile returns the image of a connection's main database. Two handles of one file share that image. isExtra is
+// set if conn is a new connection, opened while the machine holds another.
 func (w *walker) sqliteFile(conn querier, isExtra bool) *Image {
 	defer w.suspendWaiting(conn)()
 
@@ -87,11 +88,12 @@ func (w *walker) sqliteFile(conn querier, isExtra bool) *Image {
 		return known
 	}
 
+	// An empty schema in memory may mean that the new connection has got a database of its own, and not the machine's.
 	parts := w.sqliteTables(conn)
 	if isExtra && file == "" && len(parts[0].Parts) == 0 {
 		panic("the machine holds the connection with its database")
 	}
-	w.files[file] = w.store(library.SQLite, join(Table, parts).with(named))
+	w.files[file] = w.fileStoreImage(library.SQLite, join(Table, parts).with(namedParts))
 	return w.files[file]
 }
 
@@ -127,7 +129,7 @@ type querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }
 
-// rows returns the result of a query. A table has no order.
+// rows returns the result of a query as an unordered list of records, since the rows of a table have no order.
 func (w *walker) rows(db querier, query string) (out *Image, err error) {
 	rows, err := db.QueryContext(context.Background(), query)
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
+// A walk must not wait for a lock that the machine holds, since the machine may hold it until a later entry.
+//
 // If a statement meets the lock of another connection in a shared cache, the drivers on modernc.org/sqlite/lib wait for
 // that connection. The busy timeout does not apply, and older versions ignore the context too. They wait only for the
 // extended result code SQLITE_LOCKED_SHAREDCACHE. So a walk turns extended codes off while it uses a connection, and
@@ -23,11 +25,12 @@ func failAtCacheLocks(conn querier) (resume func()) {
 		return func() {}
 	}
 
-	pooled := open(reflect.ValueOf(conn).Elem().FieldByName("dc")).Interface().(sync.Locker)
+	// The field dc is database/sql's wrapper of the driver's connection, ci, and is also the lock that guards it.
+	pooled := accessible(reflect.ValueOf(conn).Elem().FieldByName("dc")).Interface().(sync.Locker)
 	set := func(on int32) {
 		pooled.Lock()
 		defer pooled.Unlock()
-		setExtendedCodes(open(reflect.ValueOf(pooled).Elem().FieldByName("ci")), on, wrapperDepth)
+		setExtendedCodes(accessible(reflect.ValueOf(pooled).Elem().FieldByName("ci")), on, wrapperDepth)
 	}
 
 	set(0)
@@ -47,9 +50,9 @@ func setExtendedCodes(v reflect.Value, on int32, depth int) {
 
 	if library.Of(v.Type().PkgPath()).Store != library.SQLite {
 		for i := 0; i < v.NumField() && depth > 0; i++ {
-			setExtendedCodes(open(v.Field(i)), on, depth-1)
+			setExtendedCodes(accessible(v.Field(i)), on, depth-1)
 		}
 	} else if tls, db := v.FieldByName("tls"), v.FieldByName("db"); tls.IsValid() && db.Kind() == reflect.Uintptr {
-		reflect.ValueOf(ExtendedResultCodes).Call([]reflect.Value{open(tls), open(db), reflect.ValueOf(on)})
+		reflect.ValueOf(ExtendedResultCodes).Call([]reflect.Value{accessible(tls), accessible(db), reflect.ValueOf(on)})
 	}
 }

@@ -8,12 +8,15 @@ import (
 	"time"
 )
 
+// This file gets a connection from the machine's pool within a time limit. Until a later entry, the machine may hold
+// all connections, or a lock that blocks a new connection.
+
 const (
-	// openTime is the limit on opening a connection. stuckOpenTime replaces it while openWasStuck is set, since a search
-	// takes thousands of walks.
-	openTime      = 2 * time.Second
+	// openTime is the limit on opening a connection.
+	openTime = 2 * time.Second
+	// stuckOpenTime replaces openTime while openWasStuck is set, since a search takes thousands of walks.
 	stuckOpenTime = 20 * time.Millisecond
-	// connectionTime is how long a walk waits for a connection, if the machine holds all that the pool allows.
+	// connectionTime is how long a walk waits for a connection, if the machine holds all of a pool's connections.
 	connectionTime = 5 * time.Millisecond
 )
 

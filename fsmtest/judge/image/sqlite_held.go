@@ -12,6 +12,10 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
+// A machine may hold an sql.Tx or an sql.Conn between entries, with writes that no other connection can see. This file
+// finds the connection that has such writes, and reads the database through it. It runs in the second walk
+// (transactions.go).
+
 // sqliteID identifies an SQLite database: by its file, which several pools may share, or else by its pool.
 type sqliteID struct {
 	file string
@@ -24,8 +28,8 @@ type heldConnection struct {
 	pool *sql.DB
 }
 
-// readHeld reads the SQLite databases of which the machine holds connections, into w.pools and w.files.
-func (w *walker) readHeld() {
+// readHeldConnections reads the SQLite databases of which the machine holds connections, into w.pools and w.files.
+func (w *walker) readHeldConnections() {
 	w.pools = map[*sql.DB]*Image{}
 	groups := map[sqliteID][]heldConnection{}
 	seen := map[address]bool{}
@@ -37,7 +41,8 @@ func (w *walker) readHeld() {
 		held := heldConnection{querier: tx.handle.Interface().(querier), pool: (*sql.DB)(tx.db)}
 		defer failAtCacheLocks(held.querier)()
 
-		// A transaction may have been begun on a held connection. A locked-out connection is not the writer.
+		// An sql.Tx may have been begun on a held sql.Conn, so each connection counts once. If the query fails, another
+		// connection has locked this one out, and so this one is not the writer.
 		connection := tx.handle.Elem().FieldByName("dc").UnsafePointer()
 		file, err := w.fileOf(held)
 		if err != nil || seen[connection] {
@@ -61,12 +66,14 @@ func (w *walker) readHeld() {
 	}
 }
 
-// readGroup returns the image of the database of some connections, or nil if they are of no use for that.
+// readGroup returns the image of one database, given the machine's connections to it. It returns nil if it finds none
+// of them to be the writer, and has not read the database otherwise.
 func (w *walker) readGroup(file string, group []heldConnection) *Image {
-	// A database in memory has no file to connect to.
+	// A database in memory has no file for an outside connection, so it must be read through a held connection.
 	mayWrite := w.isInTransaction
 	if file != "" {
-		// A transaction that only reads may see an old state, and a query would make an idle one take a lock.
+		// Without a writer, an outside connection is better than a held one: a transaction that only reads may see an
+		// old state, and a query would make an idle transaction take a lock.
 		if out := w.readUnlessWriting(group); out != nil {
 			return out
 		}
@@ -82,10 +89,10 @@ func (w *walker) readGroup(file string, group []heldConnection) *Image {
 	case 1:
 		return w.sqliteFile(group[0], false)
 	}
-	return w.unsettled(library.SQLite, reflect.ValueOf(group[0].querier))
+	return w.pendingWritesImage(library.SQLite, reflect.ValueOf(group[0].querier))
 }
 
-// isInTransaction reports whether conn has begun one. It takes no lock.
+// isInTransaction reports whether conn has begun a transaction, in which BEGIN fails. It takes no lock.
 func (w *walker) isInTransaction(conn querier) bool {
 	_, err := w.rows(conn, "BEGIN")
 	if err == nil {
@@ -102,7 +109,8 @@ func (w *walker) hasWriteLock(conn querier) bool {
 }
 
 // readUnlessWriting returns the image of a file, or nil if a connection has its write lock. It connects outside the
-// machine's pools, which may be full, and tries each, since a read-only one meets no lock.
+// machine's pools, which may be full. It tries the settings of each pool, since a read-only connection does not notice
+// the lock.
 func (w *walker) readUnlessWriting(group []heldConnection) *Image {
 	var outside *sql.Conn
 	for _, held := range group {
@@ -127,16 +135,17 @@ func (w *walker) readUnlessWriting(group []heldConnection) *Image {
 	return w.sqliteFile(outside, false)
 }
 
-// outsideConnector connects as a pool does.
+// outsideConnector opens connections with the driver and the settings of a pool, but outside that pool.
 type outsideConnector struct{ pool *sql.DB }
 
 var timeoutPragma = regexp.MustCompile(`busy_timeout\(\d+\)`)
 
 func (c outsideConnector) Driver() driver.Driver { return c.pool.Driver() }
 
-// Connect waits for no lock, unless a connector of the driver's hides the data source name.
+// Connect opens a connection that waits for no lock. If the pool has a connector of the driver's, the data source name
+// is hidden, and its timeout stays as it is.
 func (c outsideConnector) Connect(ctx context.Context) (driver.Conn, error) {
-	connector := open(reflect.ValueOf(c.pool).Elem().FieldByName("connector")).Elem()
+	connector := accessible(reflect.ValueOf(c.pool).Elem().FieldByName("connector")).Elem()
 	if connector.Type().String() != "sql.dsnConnector" {
 		return connector.Interface().(driver.Connector).Connect(ctx)
 	}

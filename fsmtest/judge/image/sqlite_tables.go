@@ -10,11 +10,12 @@ import (
 	"strings"
 )
 
-// sqliteTables returns what queries can tell of a database: its schema, the numbers in its header, and its tables.
+// sqliteTables returns the parts of a database's image: its schema, the numbers in its header, and its tables.
 func (w *walker) sqliteTables(db querier) []Part {
-	// ANALYZE keeps its statistics in the tables sqlite_stat. The table of sequences outlasts those that needed it.
+	// The tables sqlite_stat have the statistics of ANALYZE, which are no data.
 	const all = "SELECT name, sql, type, tbl_name FROM sqlite_master WHERE name NOT LIKE 'sqlite_stat_'"
 	objects := w.query(db, all).Parts
+
 	var shadows []string
 	for _, object := range objects {
 		shadows = append(shadows, shadowTables(object.Parts[0].Text, object.Parts[1].Text)...)
@@ -27,6 +28,7 @@ func (w *walker) sqliteTables(db querier) []Part {
 		case slices.Contains(shadows, table):
 			continue
 		case table == "sqlite_sequence":
+			// This table outlasts the tables that needed it, so it is optional while it has no sequence in use.
 			sequences := w.query(db, "SELECT * FROM sqlite_sequence WHERE seq != 0")
 			if len(sequences.Parts) == 0 {
 				sequences = sequences.with(optional)
@@ -64,7 +66,8 @@ func moduleOf(statement string) string {
 	return ""
 }
 
-// shadowTables returns the tables that hold the layout of a virtual table, which follows the history of its writes.
+// shadowTables returns the names of the internal tables of a virtual table that are not compared. They hold its layout,
+// which depends on the history of its writes.
 func shadowTables(table, statement string) (names []string) {
 	module := moduleOf(statement)
 	var suffixes []string
@@ -77,7 +80,7 @@ func shadowTables(table, statement string) (names []string) {
 		suffixes = []string{"node", "parent", "rowid"}
 	}
 
-	// If a full-text index has its content elsewhere, only the sizes of its documents show which ones it has.
+	// If a full-text index has its content elsewhere, only the table docsize shows which documents it has.
 	if strings.HasPrefix(module, "fts") && !contentOption.MatchString(statement) {
 		suffixes = append(suffixes, "content", "docsize")
 	}
@@ -113,7 +116,7 @@ func withoutQuotes(statement string) string {
 
 func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
-// sqliteRows returns the rows of a table. A full-text table has no other key than its rowid, so there that counts.
+// sqliteRows returns the rows of a table. withRowID adds the column rowid, which is a full-text table's only key.
 func (w *walker) sqliteRows(db querier, table string, withRowID bool) *Image {
 	read := func(columns string) *Image {
 		rows, err := w.rows(db, "SELECT "+columns+" FROM "+quoteName(table))
@@ -127,7 +130,8 @@ func (w *walker) sqliteRows(db querier, table string, withRowID bool) *Image {
 		return read("*, rowid AS rowid")
 	}
 
-	// Drivers convert dates and flags by the declared type of their column. An expression has none.
+	// Drivers convert dates and bools by the declared type of their column, which may lose the stored value. An
+	// expression has no declared type, so each such column is selected again as +column.
 	columns := "*"
 	var converted []int
 	for i, column := range columnsOf(db, table) {
@@ -141,6 +145,7 @@ func (w *walker) sqliteRows(db querier, table string, withRowID bool) *Image {
 		return rows
 	}
 
+	// Each extra column is merged into its original.
 	for n, row := range rows.Parts {
 		width := len(row.Parts) - len(converted)
 		for i, column := range converted {
@@ -151,6 +156,7 @@ func (w *walker) sqliteRows(db querier, table string, withRowID bool) *Image {
 	return joinUnordered(rows.Parts)
 }
 
+// convertedType matches the declared types of the columns that drivers convert.
 var convertedType = regexp.MustCompile(`(?i)bool|date|time`)
 
 // columnsOf returns the columns of a table, or nil if that cannot be read.
@@ -168,8 +174,9 @@ func columnsOf(db querier, table string) []*sql.ColumnType {
 // storedAs separates a time from the value that a database has for it.
 const storedAs = ", stored as "
 
-// asStored returns the image of a stored value that a driver has converted. A date keeps its time, for Instant. One
-// that the driver cannot parse has become the zero time.
+// asStored returns the image of a column, given the value as the driver has converted it and as it is stored. That is
+// the stored value, except that a date also keeps its parsed time, for Instant. A date that the driver cannot parse has
+// become the zero time, and counts as no date.
 func asStored(converted, value *Image) *Image {
 	if converted.typ != "time.Time" || converted.Text == "0001-01-01T00:00:00Z" {
 		return value

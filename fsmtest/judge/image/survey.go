@@ -22,27 +22,30 @@ type Survey struct {
 	// Files reports whether commands have changed files in the machine's directories, other than database files.
 	Files bool
 
-	// Read names the kinds of store that were read, such as "bbolt". SQL reports whether one is an SQL database.
+	// Read names the kinds of store that were read, such as "bbolt".
 	Read []string
-	SQL  bool
-	// Provisional reports whether one is goleveldb. See Difference.Provisional.
+	// SQL reports whether Read has an SQL database.
+	SQL bool
+	// Provisional reports whether Read has goleveldb. See Difference.Provisional.
 	Provisional bool
 	// Pending names the types of the transactions whose writes have kept a database from being read.
 	Pending []string
-	// Uncommitted names the types of those whose writes were read as rows, if they hold no lock and so may be scratch.
+	// Uncommitted names the types of the transactions and batches whose writes were read as rows, although they hold
+	// no lock. The machine may yet discard such writes (see Rule.Scratch).
 	Uncommitted []string
 	// RawMemory reports whether Skipped has unsafe.Pointer or a type of C, which likely hold data.
 	RawMemory bool
 	// Layouts has a phrase for each field whose layout was ignored, such as "the order of a heap in fsm.timers".
 	Layouts []string
-	// Marked has the entries of Rule.Local that were met. MarkedSum is a hash of the plain data in those fields, and in
-	// those with the tag lockstep:"-". If it differs, two machines' snapshots may differ for a declared reason.
-	Marked    []string
+	// Marked has the entries of Rule.Local that the walk has met.
+	Marked []string
+	// MarkedSum is a hash of the plain data in the values that Marked names, and in the fields with the tag
+	// lockstep:"-". If it differs, two machines' snapshots may differ for a declared reason.
 	MarkedSum uint64
-	// MarkedSums has such a hash for each of those fields and types that is not zero.
+	// MarkedSums has such a hash for each of those fields and types whose value is not zero.
 	MarkedSums map[string]uint64
 
-	// stores has the skipped types of databases' packages, until the walk has ended.
+	// stores has the skipped types from the packages of databases. finish moves each to Skipped or Local.
 	stores []reflect.Type
 }
 
@@ -68,11 +71,12 @@ func (s *Survey) add(other *Survey) {
 	s.RawMemory = s.RawMemory || other.RawMemory
 }
 
-// finish sorts the lists at the end of a walk.
+// finish completes the survey at the end of a walk, and sorts its lists.
 func (s *Survey) finish() {
 	s.SQL = slices.Contains(s.Read, library.SQLite)
 
-	// Beside a database that was read, its library's other types are options, statements and transactions.
+	// If a database was read, its library's other types are only options, statements and transactions. Otherwise they
+	// are the sign of a database that the walk could not read.
 	for _, t := range s.stores {
 		isSQL := strings.HasPrefix(t.PkgPath(), "database/sql")
 		if isSQL && s.SQL || slices.Contains(s.Read, library.Of(t.PkgPath()).Store) {
@@ -98,13 +102,14 @@ func isStore(path string) bool {
 // isPlumbing reports whether the package at path has only types that are not worth listing as skipped: locks, and the
 // internals of other packages.
 func isPlumbing(path string) bool {
-	return path == "sync" || strings.HasPrefix(path, "internal/") || strings.HasPrefix(path, "google.golang.org/protobuf/")
+	return path == "sync" || strings.HasPrefix(path, "internal/") ||
+		strings.HasPrefix(path, "google.golang.org/protobuf/")
 }
 
-// skip records in s which kinds of values the memory walk misses by not entering the type t. Files, storage engines and
-// functions may hold state, and go in s.Skipped. Channels and other process-local types go in s.Local. seen holds the
-// types already visited.
-func (r *rules) skip(s *Survey, t reflect.Type, seen map[reflect.Type]bool) {
+// surveySkipped records in s which kinds of values the memory walk misses by not entering the type t. Files, storage
+// engines and functions may hold state, and go in s.Skipped. Channels and other process-local types go in s.Local. seen
+// holds the types already visited.
+func (r *compiledRule) surveySkipped(s *Survey, t reflect.Type, seen map[reflect.Type]bool) {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice || t.Kind() == reflect.Map {
 		if seen[t] {
 			return
@@ -133,7 +138,7 @@ func (r *rules) skip(s *Survey, t reflect.Type, seen map[reflect.Type]bool) {
 		seen[t] = true
 		for i := range t.NumField() {
 			if f := t.Field(i); !isMapperInternal(t, f) {
-				r.skip(s, f.Type, seen)
+				r.surveySkipped(s, f.Type, seen)
 			}
 		}
 	}

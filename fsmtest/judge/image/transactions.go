@@ -11,15 +11,16 @@ import (
 // committed does not. So Rule walks such a machine twice: the first walk finds the transactions, and the second reads
 // each database through them.
 //
-// Only those count that the machine's fields reach. Any other may be in use by another goroutine.
+// Only the transactions that the machine's fields reach count. Any other may be in use by another goroutine.
 
 // transaction is an open transaction, a batch, a merge operator, or a connection that the machine has taken from its
 // pool.
 type transaction struct {
 	// handle points to the library's struct.
 	handle reflect.Value
-	store  string
-	// db is nil for a batch that any database of the library may get.
+	// store is the library.Store, such as library.Bolt.
+	store string
+	// db is the address of the database. It is nil for a batch that may be written to any database of the library.
 	db address
 }
 
@@ -27,7 +28,7 @@ type transaction struct {
 var transactionImage = newUnread("(a transaction)")
 
 // storeOfTransaction returns the library.Store whose transactions have the type t, or "".
-func (r *rules) storeOfTransaction(t reflect.Type) string {
+func (r *compiledRule) storeOfTransaction(t reflect.Type) string {
 	if t.Kind() != reflect.Struct {
 		return ""
 	}
@@ -42,8 +43,9 @@ func (r *rules) storeOfTransaction(t reflect.Type) string {
 	return library.StoreOfTransaction(t.PkgPath(), t.Name())
 }
 
-// leadsToTransaction reports whether findTransactions can find one in a value of type t. seen has the types entered.
-func (r *rules) leadsToTransaction(t reflect.Type, seen map[reflect.Type]bool) bool {
+// leadsToTransaction reports whether findTransactions can find a transaction in a value of type t. seen has the types
+// entered.
+func (r *compiledRule) leadsToTransaction(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] {
 		return false
 	}
@@ -67,7 +69,7 @@ func (w *walker) findTransactions(v reflect.Value) {
 		return
 	}
 	t := v.Type()
-	if how := w.layoutOf(t); !how.hasTransactions || how.mark != "" {
+	if info := w.infoOf(t); !info.hasTransactions || info.mark != "" {
 		return
 	}
 
@@ -75,7 +77,7 @@ func (w *walker) findTransactions(v reflect.Value) {
 	case reflect.Interface:
 		w.findTransactions(v.Elem())
 	case reflect.Pointer:
-		if at := (place{typ: t, address: v.UnsafePointer()}); !w.searched[at] {
+		if at := (objectKey{typ: t, address: v.UnsafePointer()}); !w.searched[at] {
 			w.searched[at] = true
 			w.findTransactions(v.Elem())
 		}
@@ -92,6 +94,7 @@ func (w *walker) findTransactions(v reflect.Value) {
 	}
 }
 
+// findInStruct is findTransactions for a struct, which may itself be a transaction.
 func (w *walker) findInStruct(v reflect.Value) {
 	t := v.Type()
 	if store := w.storeOfTransaction(t); store != "" {
@@ -99,8 +102,8 @@ func (w *walker) findInStruct(v reflect.Value) {
 		return
 	}
 
-	for _, f := range w.layoutOf(t).locks {
-		w.locks.take(open(v.Field(f.index)), f)
+	for _, f := range w.infoOf(t).locks {
+		w.locks.take(accessible(v.Field(f.index)), f)
 	}
 	for i := range t.NumField() {
 		f := t.Field(i)
@@ -110,9 +113,10 @@ func (w *walker) findInStruct(v reflect.Value) {
 	}
 }
 
-// findInField is findTransactions for a field of the struct v. Writes that are scratch only show in the survey.
+// findInField is findTransactions for the i-th field of the struct v. If Rule.Scratch names the field, its writes are
+// not read, and only the survey mentions them.
 func (w *walker) findInField(v reflect.Value, i int) {
-	f, value := v.Type().Field(i), open(v.Field(i))
+	f, value := v.Type().Field(i), accessible(v.Field(i))
 	if w.survey == nil || !w.isScratch(v.Type(), f) {
 		w.findTransactions(value)
 		return
@@ -125,11 +129,11 @@ func (w *walker) findInField(v reflect.Value, i int) {
 }
 
 // isScratch reports whether Rule.Scratch names the field f of t.
-func (r *rules) isScratch(t reflect.Type, f reflect.StructField) bool {
+func (r *compiledRule) isScratch(t reflect.Type, f reflect.StructField) bool {
 	return slices.Contains(r.Scratch, t.PkgPath()+"."+withoutArguments(t.Name())+"."+f.Name)
 }
 
-// noteTransaction asks for a second walk if the transaction v may have writes.
+// noteTransaction records the transaction v, and asks for a second walk, if v may have writes.
 func (w *walker) noteTransaction(store string, v reflect.Value) {
 	isKnown := func(tx transaction) bool { return tx.handle.Equal(v.Addr()) }
 	if w.isSecond || !mayHaveWrites(store, v) || slices.ContainsFunc(w.transactions, isKnown) {
@@ -146,6 +150,7 @@ func (w *walker) noteTransaction(store string, v reflect.Value) {
 
 // mayHaveWrites reports whether the transaction v can write, and is still open.
 func mayHaveWrites(store string, v reflect.Value) bool {
+	// No library has a method for this, so it reads their unexported fields. has reports whether a field is set.
 	has := func(name string) bool {
 		f := v.FieldByName(name)
 		return f.IsValid() && !f.IsZero() && (f.Kind() != reflect.Map && f.Kind() != reflect.Slice || f.Len() > 0)
@@ -153,7 +158,7 @@ func mayHaveWrites(store string, v reflect.Value) bool {
 
 	switch store {
 	case library.Bolt:
-		return has("db") && has("writable") && !has("managed") // a managed one belongs to a running Update
+		return has("db") && has("writable") && !has("managed") // a managed transaction belongs to a running Update
 	case library.Badger:
 		if has("txn") { // a WriteBatch
 			return mayHaveWrites(store, v.FieldByName("txn").Elem())
@@ -181,22 +186,25 @@ func (w *walker) transactionsOn(store string, v reflect.Value) (handles []reflec
 	return handles
 }
 
-// unsettled returns the image of a database that cannot be read through the transaction which holds its writes.
-func (w *walker) unsettled(store string, handle reflect.Value) *Image {
+// pendingWritesImage returns the Unread image of a database that cannot be read through handle, the transaction that
+// holds its writes.
+func (w *walker) pendingWritesImage(store string, handle reflect.Value) *Image {
 	w.survey.Pending = append(w.survey.Pending, handle.Type().Elem().String())
 	w.survey.recordUnread(handle.Type().Elem())
-	return w.store(store, newUnread("unread: writes are pending"))
+	return w.fileStoreImage(store, newUnread("unread: writes are pending"))
 }
 
-// transactionBeside returns the image of the transaction v, which also leads to its database db. Its fields count only
-// if the machine has no other path to db.
-func (w *walker) transactionBeside(db, v reflect.Value) *Image {
+// transactionWithDB returns the image of the transaction v, whose fields also lead to its database db. The first walk
+// leaves the fields out. The second reads them only if the machine has no other path to db, so that the database
+// appears once.
+func (w *walker) transactionWithDB(db, v reflect.Value) *Image {
 	if db.Kind() == reflect.Interface {
 		db = db.Elem()
 	}
-	isReached := db.Kind() == reflect.Pointer && w.reached[place{typ: db.Type(), address: db.UnsafePointer()}] != nil
+	isReached := db.Kind() == reflect.Pointer &&
+		w.seenByFirst[objectKey{typ: db.Type(), address: db.UnsafePointer()}] != nil
 	if w.survey == nil || w.isSecond && !isReached {
-		return w.fields(v, w.layoutOf(v.Type()))
+		return w.walkStruct(v, w.infoOf(v.Type()))
 	}
 
 	w.needsSecond = true

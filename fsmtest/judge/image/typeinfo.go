@@ -9,77 +9,92 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
-// layout describes how to walk values of a type. It is computed once per type.
-type layout struct {
-	stateless bool // the type holds nothing to compare, or only process-local values
-	special   func(*walker, reflect.Value) *Image
-	// mark is the entry of Rule.Local that names the type, or the type that it points to.
-	mark            string
-	isHeap, isError bool
-	// skipped has what the walk misses in a value of the type, or is nil.
+// typeInfo describes how to walk the values of a type. It is computed once for each type and rule.
+type typeInfo struct {
+	// stateless is set if the type holds nothing to compare, or only process-local values.
+	stateless bool
+	// customRead, unless it is nil, builds the image in place of the ordinary walk, as for time.Time or a database.
+	customRead func(*walker, reflect.Value) *Image
+	// mark is the entry of Rule.Local that names the type or the type that it points to, or "".
+	mark string
+	// isHeap is set if the type implements heap.Interface.
+	isHeap bool
+	// isError is set if the type implements error.
+	isError bool
+	// skipped lists the types that the walk does not enter in a value of this type, or is nil.
 	skipped *Survey
-	// hasTransactions is set if a value may lead to one. transactions has the indexes of such fields without state.
+	// hasTransactions is set if a value may lead to a database's transaction.
 	hasTransactions bool
-	transactions    []int
+	// transactions has the indexes of the fields that the image omits, but that may lead to a transaction.
+	transactions []int
 
-	// fields has one for each part of a struct's image. marked has those that the user has declared local.
-	fields, marked []field
-	locks          []*lockField
-	owner          string
-	traits         traits
+	// fields has one entry for each part of a struct's image.
+	fields []field
+	// marked has the fields that the user has declared local, by a directive or the tag lockstep:"-".
+	marked []field
+	// locks has the fields that are mutexes.
+	locks []*lockField
+	// owner and traits are copied to each image of the struct.
+	owner  string
+	traits traits
 	shape
 }
 
+// field is a field of a struct, with the facts that the walk needs.
 type field struct {
 	reflect.StructField
 	name string // as a path shows it
-	mark string // the entry of Rule.Local; "" for the tag lockstep:"-"
+	mark string // the entry of Rule.Local that names the field, or ""
 	role role
 	// isLink is set if the field points to a struct of the type that has it.
 	isLink bool
 }
 
-func (r *rules) layoutOf(t reflect.Type) *layout {
-	if known, ok := r.layouts.Load(t); ok {
-		return known.(*layout)
+// infoOf returns the typeInfo of t, which it caches.
+func (r *compiledRule) infoOf(t reflect.Type) *typeInfo {
+	if known, ok := r.infos.Load(t); ok {
+		return known.(*typeInfo)
 	}
 
-	how := &layout{special: specialOf(t), stateless: r.isStateless(t), mark: r.markOf(t), isHeap: isHeap(t),
+	info := &typeInfo{customRead: customReaderOf(t), stateless: r.isStateless(t), mark: r.markOf(t), isHeap: isHeap(t),
 		isError: t.Implements(reflect.TypeFor[error]())}
-	how.hasTransactions = r.leadsToTransaction(t, map[reflect.Type]bool{})
+	info.hasTransactions = r.leadsToTransaction(t, map[reflect.Type]bool{})
 	for i := 0; t.Kind() == reflect.Struct && i < t.NumField(); i++ {
 		if isLock(t.Field(i).Type) {
-			how.locks = append(how.locks, &lockField{index: i})
+			info.locks = append(info.locks, &lockField{index: i})
 		}
 	}
 
 	var skipped Survey
 	switch {
-	case how.stateless:
-		r.skip(&skipped, t, map[reflect.Type]bool{})
-	case t.Kind() == reflect.Struct && how.special == nil:
-		r.describeStruct(how, t, &skipped)
+	case info.stateless:
+		r.surveySkipped(&skipped, t, map[reflect.Type]bool{})
+	case t.Kind() == reflect.Struct && info.customRead == nil:
+		r.describeStruct(info, t, &skipped)
 	}
 	if !reflect.ValueOf(skipped).IsZero() {
-		how.skipped = &skipped
+		info.skipped = &skipped
 	}
 
-	known, _ := r.layouts.LoadOrStore(t, how)
-	return known.(*layout)
+	// Concurrent walks must agree on one typeInfo, since images compare it by address.
+	known, _ := r.infos.LoadOrStore(t, info)
+	return known.(*typeInfo)
 }
 
-func (r *rules) describeStruct(how *layout, t reflect.Type, skipped *Survey) {
-	if how.special = r.containerOf(t); how.special != nil {
-		how.special = guarded(how.special)
+// describeStruct fills in info for the struct t, and adds the types of the fields that it omits to skipped.
+func (r *compiledRule) describeStruct(info *typeInfo, t reflect.Type, skipped *Survey) {
+	if info.customRead = r.containerOf(t); info.customRead != nil {
+		info.customRead = recovering(info.customRead)
 		return
 	}
 	if r.readsAsBolt(t) {
-		how.special = guarded(boltImage)
+		info.customRead = recovering(boltImage)
 		return
 	}
-	how.owner = r.nameOf(t)
-	how.traits = r.traitsOf(t)
+	info.owner = r.nameOf(t)
+	info.traits = r.traitsOf(t)
 
+	// Only the last case puts a field into the image.
 	for i := range t.NumField() {
 		f := field{StructField: t.Field(i)}
 		f.name = "." + f.Name
@@ -88,49 +103,51 @@ func (r *rules) describeStruct(how *layout, t reflect.Type, skipped *Survey) {
 
 		switch {
 		case isLock(f.Type):
-		case f.mark != "", f.Tag.Get("lockstep") == "-" && !r.isModel:
-			how.marked = append(how.marked, f)
+		case f.mark != "", f.Tag.Get("lockstep") == "-" && !r.withLayout:
+			info.marked = append(info.marked, f)
 		case isMapperInternal(t, f.StructField):
 		case r.isStateless(f.Type), r.isScratch(t, f.StructField):
 			if r.leadsToTransaction(f.Type, map[reflect.Type]bool{}) {
-				how.transactions = append(how.transactions, i)
+				info.transactions = append(info.transactions, i)
 			}
-			r.skip(skipped, f.Type, map[reflect.Type]bool{})
+			r.surveySkipped(skipped, f.Type, map[reflect.Type]bool{})
 			if isGenerator(f.Type) {
-				skipped.Layouts = append(skipped.Layouts, "the state of a random number generator in "+how.owner+f.name)
+				skipped.Layouts = append(skipped.Layouts,
+					"the state of a random number generator in "+info.owner+f.name)
 			}
 		case !isSkippedField(t, f.StructField):
-			how.fields = append(how.fields, f)
+			info.fields = append(info.fields, f)
 		}
 	}
-	r.findShape(how, t)
+	r.findShape(info, t)
 
-	// These may be transactions, although their fields lead to state.
+	// Values of these types may be transactions, although their fields lead to state.
 	switch {
 	case isOfGorm(t, "DB"):
-		how.special = gormImage
+		info.customRead = gormImage
 	case isOfGorm(t, "PreparedStmtTX"):
-		how.special = onlyTransactions
+		info.customRead = onlyTransactions
 	case r.storeOfTransaction(t) == library.GoMemDB:
-		how.special = memDBTxnImage
+		info.customRead = memDBTxnImage
 	}
 }
 
 // traitsOf returns the traits of the images of the struct t.
-func (r *rules) traitsOf(t reflect.Type) traits {
+func (r *compiledRule) traitsOf(t reflect.Type) traits {
 	switch {
 	case t.Name() == "" && r.holdsOnlyScalars(t):
-		return single // a directive can name only the field that holds it, which must not hide other data
+		// A directive can name only the field that holds an unnamed struct, and must not hide other data in it.
+		return standalone
 	case !r.isOwn(t.PkgPath()):
 		return 0
 	case anyField(t, 0, func(f reflect.StructField) bool { return pointsTo(f.Type, t) }):
-		return own
+		return ownType
 	}
-	return own | single
+	return ownType | standalone
 }
 
-// holdsOnlyScalars reports whether a value of t has no other state than numbers, flags and times.
-func (r *rules) holdsOnlyScalars(t reflect.Type) bool {
+// holdsOnlyScalars reports whether a value of t has no other state than numbers, bools and times.
+func (r *compiledRule) holdsOnlyScalars(t reflect.Type) bool {
 	if isNumber(t) || t == reflect.TypeFor[time.Time]() || r.isStateless(t) {
 		return true
 	}
@@ -138,12 +155,14 @@ func (r *rules) holdsOnlyScalars(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && !anyField(t, 0, isOther)
 }
 
-func (r *rules) isStateless(t reflect.Type) bool { return !r.holdsState(t, map[reflect.Type]bool{}) }
+func (r *compiledRule) isStateless(t reflect.Type) bool {
+	return !r.holdsState(t, map[reflect.Type]bool{})
+}
 
 // isSkippedField reports whether the walk skips the field f of t: it is named _, or is bookkeeping in generated code,
 // such as protobuf's size cache.
-// Encoding a message fills that cache. Generated code lies in any package, so this goes by names, and errs towards a
-// pass for a user's field with such a name.
+// Encoding a message fills that cache. Generated code lies in any package, so this goes by names, and also skips a
+// user's field with such a name.
 func isSkippedField(t reflect.Type, f reflect.StructField) bool {
 	if f.Name == "sizeCache" {
 		return isMessage(reflect.PointerTo(t))
@@ -160,15 +179,15 @@ func isMessage(t reflect.Type) bool {
 
 // holdsState reports whether a value of type t can hold replicated state. seen has the types that were entered.
 //
-// Functions, channels and addresses cannot be compared between machines, so a type with nothing else holds none. That
-// errs towards a pass: it skips the length of a slice of functions.
-func (r *rules) holdsState(t reflect.Type, seen map[reflect.Type]bool) bool {
+// Functions, channels and addresses cannot be compared between machines, so a type with nothing else holds none. A
+// difference in the length of a slice of functions is therefore missed.
+func (r *compiledRule) holdsState(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] {
 		return true // the links of a trie may be all its data
 	}
 	seen[t] = true
 	defer delete(seen, t)
-	if specialOf(t) != nil {
+	if customReaderOf(t) != nil {
 		return true
 	}
 	if r.isProcessLocal(t) {
@@ -218,12 +237,12 @@ var localRaftTypes = strings.Fields("Config FileSnapshotStore InmemSnapshotStore
 // isProcessLocal reports whether t is a process-local type, which the memory walk skips: a struct or interface type
 // that is listed in localRaftTypes, comes from a local package, or has a name that ends in "Logger".
 //
-// The name is the only sign of an unknown logger, whose buffers and counters differ between correct machines. The
-// rules err towards a pass, since state in such a type is not compared. So the summary lists what they have skipped.
+// The name is the only sign of an unknown logger, whose buffers and counters differ between correct machines. State
+// in a skipped type is not compared, so the summary lists those types.
 //
-// Only a directive or Rule.SkipOwnLoggers makes a type of the user's local, and libraries count as under
-// WebAssembly.
-func (r *rules) isProcessLocal(t reflect.Type) bool {
+// Only a directive or Rule.SkipOwnLoggers makes a type of the user's local, and libraries are classified as
+// for twins under WebAssembly.
+func (r *compiledRule) isProcessLocal(t reflect.Type) bool {
 	path := t.PkgPath()
 	if path == "" || t.Kind() != reflect.Struct && t.Kind() != reflect.Interface {
 		return false
@@ -241,7 +260,7 @@ func (r *rules) isProcessLocal(t reflect.Type) bool {
 		return true
 	case r.isOwn(path), t.Kind() == reflect.Interface && isMessage(t):
 		return false
-	case r.isModel && (l.Kind == library.Random || path == "internal/chacha8rand"): // the state of rand.ChaCha8
+	case r.withLayout && (l.Kind == library.Random || path == "internal/chacha8rand"): // the state of rand.ChaCha8
 		return false
 	case l.IsLocal(t.Name()), l.Kind == library.Random:
 		return true
@@ -251,7 +270,7 @@ func (r *rules) isProcessLocal(t reflect.Type) bool {
 	return strings.HasSuffix(t.Name(), "Logger") || isLocalPackage(path)
 }
 
-// isLocalPackage reports whether the types of a package belong to one process. Those of a database do, since only its
+// isLocalPackage reports whether the types of a package belong to one process. A database's types do, since only its
 // contents matter. A library.Mapper is walked, to reach the database in it.
 func isLocalPackage(path string) bool {
 	isListed := slices.ContainsFunc(localPackages, func(p string) bool {

@@ -6,9 +6,12 @@ import (
 	"strings"
 )
 
-// EachValue calls visit for each string, number, flag and time in a, and for each key of a map. The value is in
-// Before. After is the value that b has at that path, whatever its type, or nil. So a and b may be of two programs, and
-// b may be nil. A shared object is visited at its first path.
+// This file compares the states of two versions of a program, whose types may differ. Unlike Distinct, it ignores
+// dynamic types, and tolerates fields that only one version has.
+
+// EachValue calls visit for each string, number, bool and time in a, and for each key of a map. The Difference has that
+// value as Before. After is the value that b has at the same path, whatever its type, or nil. So a and b may be of two
+// programs, and b may be nil. A shared object is visited at its first path.
 func EachValue(a, b *Image, visit func(Difference)) {
 	seen := map[*Image]bool{}
 
@@ -26,7 +29,7 @@ func EachValue(a, b *Image, visit func(Difference)) {
 
 		counterpart := partFinder(at.After)
 		for i, p := range m.Parts {
-			if m.is(indexed) && i > 0 { // the indexes repeat the rows
+			if m.is(hasIndexes) && i > 0 { // the indexes repeat the rows
 				break
 			}
 			name := p.Name
@@ -36,8 +39,8 @@ func EachValue(a, b *Image, visit func(Difference)) {
 
 			below := at
 			below.Path += name
-			below.descend(name, m.Form == Record || m.is(named), p.Image, counterpart(i, p.Name))
-			if m.Form == Table && !m.is(named) {
+			below.descend(name, m.Form == Record || m.is(namedParts), p.Image, counterpart(i, p.Name))
+			if m.Form == Table && !m.is(namedParts) {
 				visitKey(below, name, visit)
 			}
 			walk(below)
@@ -46,8 +49,9 @@ func EachValue(a, b *Image, visit func(Difference)) {
 	walk(Difference{Before: a, After: b})
 }
 
-// SharedDifferences returns the differences between the states of two programs. It leaves out the fields that only b
-// has, and those that only a has if they are empty or renamed. A shared object is compared at its first path.
+// SharedDifferences returns the differences between the states of two programs, in the fields that they have in common.
+// It leaves out the fields that only b has. A field that only a has is a difference, unless it is empty or seems to be
+// renamed. A shared object is compared at its first path.
 func SharedDifferences(a, b *Image) (found []Difference) {
 	seen := map[[2]*Image]bool{}
 	isEmpty := func(m *Image) bool { return m.Zero || m.Form > Quoted && len(m.Parts) == 0 }
@@ -70,7 +74,7 @@ func SharedDifferences(a, b *Image) (found []Difference) {
 		default:
 			seen[[2]*Image{a, b}] = true
 			pairParts(a, b, func(name string, before, after *Image) {
-				hasFields := a.Form == Record || a.is(named)
+				hasFields := a.Form == Record || a.is(namedParts)
 				if hasFields && (before == nil || after == nil && (isEmpty(before) || isInNewField(before, a, b))) {
 					return
 				}
@@ -85,7 +89,8 @@ func SharedDifferences(a, b *Image) (found []Difference) {
 	return found
 }
 
-// isInNewField reports whether b has a value in a field that a lacks, or in a field of a struct there.
+// isInNewField reports whether a value seems to have moved: b has an equal value in a field that a lacks, or in a field
+// of a struct there.
 func isInNewField(value, a, b *Image) bool {
 	inOld := partFinder(a)
 	isValue := func(p Part) bool { return p.Sum == value.Sum }
@@ -107,7 +112,8 @@ func partFinder(m *Image) func(i int, name string) *Image {
 	return func(_ int, name string) *Image { return byName[name] }
 }
 
-// visitKey visits the key of an element. A key in JSON may be the name of a field, and is left out.
+// visitKey calls visit with the key of a map's entry as the value. A key in JSON may be the name of a field, and is
+// left out.
 func visitKey(element Difference, name string, visit func(Difference)) {
 	text, isKey := strings.CutPrefix(strings.TrimSuffix(name, "]"), "[")
 	if !isKey || strings.HasPrefix(element.Field, JSONOwner) {

@@ -13,39 +13,53 @@ import (
 // walker builds one image. It follows unexported fields, pointers and cycles, and skips process-local values:
 // functions, channels, locks, loggers and connections.
 type walker struct {
-	*rules
-	// seen has the image of each object. That is nil or a back edge while the walk is inside the object.
-	seen         map[place]*Image
-	locks        *locks
-	parts, depth int
-	inReply      bool
+	*compiledRule
+	// seen has the image of each object that was reached. While the walk is still inside an object, its entry is nil,
+	// or the back edge that leads to it.
+	seen  map[objectKey]*Image
+	locks *locks
+	// visited counts the values, for MaxParts.
+	visited int
+	// depth is the current nesting, for maxDepth.
+	depth int
+	// inReply is set if the value is a result of Apply, and not a machine.
+	inReply bool
 
-	// survey, if not nil, receives what the walk skips. surveyed has the types that it has received.
-	survey   *Survey
-	surveyed map[*layout]bool
-	// marked walks the values that the user has declared local. It has this walker as outer.
-	marked, outer *walker
-	// files has the image of each SQLite file that was read, and pools those of readHeld.
+	// survey, if not nil, receives the types that the walk skips and the stores that it reads.
+	survey *Survey
+	// surveyed has the types whose typeInfo.skipped was added to survey.
+	surveyed map[*typeInfo]bool
+	// markedWalker walks the values that the user has declared local (marked.go). It is nil until it is needed.
+	markedWalker *walker
+	// main is nil, except in a markedWalker, where it is the walker that builds the image.
+	main *walker
+	// files has the image of each SQLite file that was read, by path.
 	files map[string]*Image
+	// pools has the images that readHeldConnections has read, by connection pool.
 	pools map[*sql.DB]*Image
 	// now is the machine's time, or zero.
 	now time.Time
 
-	// needsSecond asks for a second walk, which gets the transactions that the first has found, and in reached its
-	// objects. searched has the pointers that findTransactions has followed.
-	needsSecond, isSecond bool
-	transactions          []transaction
-	reached               map[place]*Image
-	searched              map[place]bool
+	// needsSecond is set if a database must be read through an open transaction, in a second walk (transactions.go).
+	needsSecond bool
+	// isSecond is set in that second walk.
+	isSecond bool
+	// transactions has the open transactions that the first walk has found.
+	transactions []transaction
+	// seenByFirst is the first walk's seen. It is nil in the first walk.
+	seenByFirst map[objectKey]*Image
+	// searched has the pointers that findTransactions has followed.
+	searched map[objectKey]bool
 
-	// shaped has the structs that may have a layout, and heaps the elements of each heap in their order.
-	shaped []*Image
-	heaps  [][]Part
+	// layoutStructs has the images of the structs that may be parts of containers with a layout, for normalize.
+	layoutStructs []*Image
+	// heaps has the elements of each slice that is a heap, in their original order.
+	heaps [][]Part
 }
 
-func (r *rules) newWalker(l *locks) *walker {
-	return &walker{rules: r, locks: l, seen: map[place]*Image{}, surveyed: map[*layout]bool{},
-		files: map[string]*Image{}, searched: map[place]bool{}}
+func (r *compiledRule) newWalker(l *locks) *walker {
+	return &walker{compiledRule: r, locks: l, seen: map[objectKey]*Image{}, surveyed: map[*typeInfo]bool{},
+		files: map[string]*Image{}, searched: map[objectKey]bool{}}
 }
 
 // second returns the walker for a second walk. It keeps the locks, so that the transactions stay open.
@@ -53,83 +67,87 @@ func (w *walker) second() *walker {
 	next := w.newWalker(w.locks)
 	next.isSecond = true
 	next.transactions = w.transactions
-	next.reached = w.seen
+	next.seenByFirst = w.seen
 	next.survey = w.survey
 	*next.survey = Survey{}
 	return next
 }
 
-// place identifies an object in memory by address and type, since a struct and its first field share an address.
-type place struct {
+// objectKey identifies an object in memory by address and type, since a struct and its first field share an address.
+type objectKey struct {
 	typ     reflect.Type
 	address address
 	length  int // the length, for a slice or map; -1 for a pointer in an interface
 }
 
+// MaxParts bounds the values that one walk visits.
 const MaxParts = 3_000_000
 
 // TooLarge is the panic value that aborts a walk after MaxParts values: the state machine is too large to compare.
 // It is also used for a chain of over 100,000 pointers.
 type TooLarge struct{}
 
-// walkRoot is like walkCopy, but also reads a value whose type is marked.
+// walkRoot is like walkCopy, but reads the value even if Rule.Local names its type.
 func (w *walker) walkRoot(v reflect.Value) *Image {
 	switch {
 	case !v.IsValid():
 		return nilImage
 	case v.Kind() != reflect.Pointer || v.IsNil():
-		return w.walkAs(addressable(v), w.layoutOf(v.Type()))
+		return w.walkAs(addressable(v), w.infoOf(v.Type()))
 	}
-	return w.once(place{typ: v.Type(), address: v.UnsafePointer()}, v.Elem(), func(v reflect.Value) *Image {
-		return w.walkAs(v, w.layoutOf(v.Type()))
+	return w.walkOnce(objectKey{typ: v.Type(), address: v.UnsafePointer()}, v.Elem(), func(v reflect.Value) *Image {
+		return w.walkAs(v, w.infoOf(v.Type()))
 	})
 }
 
-// walk returns the image of v, which must be addressable and free of reflect's read-only flag; see open.
+// walk returns the image of v, which must be addressable and free of reflect's read-only flag; see accessible.
 func (w *walker) walk(v reflect.Value) *Image {
-	how := w.layoutOf(v.Type())
-	if how.mark != "" && w.outer == nil {
-		w.noteMarked(how.mark, "", v)
+	info := w.infoOf(v.Type())
+	if info.mark != "" && w.main == nil {
+		w.noteMarked(info.mark, "", v)
 		return nilImage
 	}
-	return w.walkAs(v, how)
+	return w.walkAs(v, info)
 }
 
-func (w *walker) walkAs(v reflect.Value, how *layout) *Image {
-	if w.outer != nil && w.parts >= maxMarkedParts {
+// walkAs is like walk for a value whose typeInfo is known, and does not check whether the type is declared local.
+func (w *walker) walkAs(v reflect.Value, info *typeInfo) *Image {
+	if w.main != nil && w.visited >= maxMarkedParts {
 		return skippedImage
 	}
 	w.count()
-	if how.skipped != nil && w.survey != nil && !w.surveyed[how] {
-		w.surveyed[how] = true
-		w.survey.add(how.skipped)
+	if info.skipped != nil && w.survey != nil && !w.surveyed[info] {
+		w.surveyed[info] = true
+		w.survey.add(info.skipped)
 	}
 
 	var out *Image
 	w.depth++
 	switch {
-	case how.stateless:
+	case info.stateless:
+		// A value without state is left out, but a transaction in it may hold a database's pending writes.
 		w.findTransactions(v)
 		out = skippedImage
-	case how.special != nil:
-		out = how.special(w, v)
+	case info.customRead != nil:
+		out = info.customRead(w, v)
 	case v.Kind() == reflect.Struct:
-		out = w.fields(v, how)
+		out = w.walkStruct(v, info)
 	default:
-		out = w.value(v)
+		out = w.walkByKind(v)
 	}
 	w.depth--
 	return out
 }
 
-// count counts one more value.
+// count counts one more value. It panics with TooLarge beyond the limits.
 func (w *walker) count() {
-	if w.parts++; w.parts > MaxParts || w.depth > maxDepth {
+	if w.visited++; w.visited > MaxParts || w.depth > maxDepth {
 		panic(TooLarge{})
 	}
 }
 
-func (w *walker) value(v reflect.Value) *Image {
+// walkByKind returns the image of a value that is no struct, and has no custom reader.
+func (w *walker) walkByKind(v reflect.Value) *Image {
 	switch v.Kind() {
 	case reflect.Bool:
 		if !v.Bool() {
@@ -148,10 +166,10 @@ func (w *walker) value(v reflect.Value) *Image {
 	case reflect.Complex64, reflect.Complex128:
 		return newScalar(strconv.FormatComplex(v.Complex(), 'g', -1, 128), v.Complex() == 0)
 	case reflect.String:
-		if v.Len() > 0 && w.isForeign(v) {
-			return foreignImage
+		if v.Len() > 0 && w.skipsUnmanaged(v) {
+			return unmanagedImage
 		}
-		return w.text(strings.Clone(v.String()), v.Len() == 0)
+		return w.textImage(strings.Clone(v.String()), v.Len() == 0)
 	case reflect.Pointer:
 		return w.walkPointer(v)
 	case reflect.Interface:
@@ -160,21 +178,21 @@ func (w *walker) value(v reflect.Value) *Image {
 		}
 		return w.walkDynamic(v.Elem())
 	case reflect.Array:
-		return w.elements(v)
+		return w.walkList(v)
 	case reflect.Slice:
-		if v.Len() > 0 && w.isForeign(v) {
-			return foreignImage
+		if v.Len() > 0 && w.skipsUnmanaged(v) {
+			return unmanagedImage
 		}
-		return w.acyclic(v, w.elements)
+		return w.walkCollection(v, w.walkList)
 	case reflect.Map:
-		return w.acyclic(v, w.entries)
+		return w.walkCollection(v, w.walkMap)
 	}
 	panic(fmt.Sprintf("image: cannot look into a %s", v.Type()))
 }
 
-// isForeign reports whether the walk leaves out the memory that v refers to, and records that.
-func (w *walker) isForeign(v reflect.Value) bool {
-	if !isForeign(v) {
+// skipsUnmanaged reports whether v refers to memory that Go does not manage, and if so notes that in the survey.
+func (w *walker) skipsUnmanaged(v reflect.Value) bool {
+	if !isUnmanaged(v) {
 		return false
 	}
 	if w.survey != nil {
@@ -183,8 +201,9 @@ func (w *walker) isForeign(v reflect.Value) bool {
 	return true
 }
 
-// guarded returns a function like read whose image is Unread if read panics, as a method of a library may.
-func guarded(read func(*walker, reflect.Value) *Image) func(*walker, reflect.Value) *Image {
+// recovering wraps read, so that a panic, as in a method of a library, gives an Unread image. The panics that abort a
+// whole walk pass through.
+func recovering(read func(*walker, reflect.Value) *Image) func(*walker, reflect.Value) *Image {
 	return func(w *walker, v reflect.Value) (out *Image) {
 		defer func(depth int) {
 			switch p := recover().(type) {
@@ -204,11 +223,11 @@ func guarded(read func(*walker, reflect.Value) *Image) func(*walker, reflect.Val
 // walkDynamic captures the value in an interface. Errors are compared by text, since they may carry stack traces that
 // snapshots do not restore.
 func (w *walker) walkDynamic(v reflect.Value) *Image {
-	how := w.layoutOf(v.Type())
-	if how.mark != "" {
+	info := w.infoOf(v.Type())
+	if info.mark != "" {
 		return w.walkCopy(v)
 	}
-	if how.isError {
+	if info.isError {
 		if text := errorImage(v); text != nil {
 			return text
 		}
@@ -216,16 +235,17 @@ func (w *walker) walkDynamic(v reflect.Value) *Image {
 
 	in := w.walkCopy(v)
 	switch {
-	case how.stateless && how.hasTransactions:
+	case info.stateless && info.hasTransactions:
 		return transactionImage
-	case how.stateless:
+	case info.stateless:
 		return in
-	case v.Kind() != reflect.Pointer || in.is(pending):
+	case v.Kind() != reflect.Pointer || in.is(unnormalized):
 		return withType(in, v.Type().String())
 	}
 
-	// Each index of a database has the same rows, which must stay shared.
-	at := place{typ: v.Type(), address: v.UnsafePointer(), length: -1}
+	// withType makes a copy, which is cached here: each index of a database points to the same rows, and their images
+	// must stay shared.
+	at := objectKey{typ: v.Type(), address: v.UnsafePointer(), length: -1}
 	if w.seen[at] == nil {
 		w.seen[at] = withType(in, v.Type().String())
 	}
@@ -235,6 +255,7 @@ func (w *walker) walkDynamic(v reflect.Value) *Image {
 // walkCopy is like walk, but v need not be addressable: it may be a map element or the contents of an interface.
 func (w *walker) walkCopy(v reflect.Value) *Image { return w.walk(addressable(v)) }
 
+// addressable returns v, or an addressable copy of v.
 func addressable(v reflect.Value) reflect.Value {
 	if v.CanAddr() {
 		return v
@@ -249,14 +270,14 @@ func (w *walker) walkPointer(v reflect.Value) *Image {
 	switch {
 	case v.IsNil():
 		return nilImage
-	case w.isForeign(v):
-		return foreignImage
-	case w.outer != nil && !w.isPlain(v.Type()):
+	case w.skipsUnmanaged(v):
+		return unmanagedImage
+	case w.main != nil && !w.isPlain(v.Type()):
 		return skippedImage
 	case w.inReply && isMachine(v.Type()):
 		return NewLeaf(Leaf, "(the machine)", false)
 	}
-	return w.once(place{typ: v.Type(), address: v.UnsafePointer()}, v.Elem(), w.walk)
+	return w.walkOnce(objectKey{typ: v.Type(), address: v.UnsafePointer()}, v.Elem(), w.walk)
 }
 
 // isMachine reports whether t has the methods of raft.FSM.
@@ -267,12 +288,12 @@ func isMachine(t reflect.Type) bool {
 	return applies && saves && restores
 }
 
-// once returns look(v), the image of the object at a place, and visits each object once. If the walk is already inside
-// the object, it returns a back edge.
-func (w *walker) once(at place, v reflect.Value, look func(reflect.Value) *Image) *Image {
+// walkOnce returns look(v), the image of the object with the given key, and visits each object once. If the walk is
+// already inside the object, it returns a back edge, whose link is set when the object's image is finished.
+func (w *walker) walkOnce(at objectKey, v reflect.Value, look func(reflect.Value) *Image) *Image {
 	if known, ok := w.seen[at]; ok {
 		if known == nil {
-			known = NewLeaf(Leaf, "(back)", false).with(back | pending)
+			known = NewLeaf(Leaf, "(back)", false).with(backEdge | unnormalized)
 			w.seen[at] = known
 		}
 		return known
@@ -287,49 +308,55 @@ func (w *walker) once(at place, v reflect.Value, look func(reflect.Value) *Image
 	return out
 }
 
-// acyclic returns look(v), the image of the map or slice v, whose elements may lead back to v.
-func (w *walker) acyclic(v reflect.Value, look func(reflect.Value) *Image) *Image {
-	holders := []reflect.Kind{reflect.Interface, reflect.Map, reflect.Slice, reflect.Struct, reflect.Array, reflect.Pointer}
+// walkCollection returns look(v), the image of the map or slice v. Its elements may lead back to v, so v is in w.seen
+// while the walk is inside it.
+func (w *walker) walkCollection(v reflect.Value, look func(reflect.Value) *Image) *Image {
+	holders := []reflect.Kind{reflect.Interface, reflect.Map, reflect.Slice, reflect.Struct, reflect.Array,
+		reflect.Pointer}
 	if v.Len() == 0 || !slices.Contains(holders, v.Type().Elem().Kind()) {
 		return look(v)
 	}
 
-	at := place{v.Type(), v.UnsafePointer(), v.Len()}
+	at := objectKey{v.Type(), v.UnsafePointer(), v.Len()}
 	if _, isInside := w.seen[at]; !isInside {
 		defer delete(w.seen, at)
 	}
-	return w.once(at, v, look)
+	return w.walkOnce(at, v, look)
 }
 
-func (w *walker) fields(v reflect.Value, how *layout) *Image {
-	for _, f := range how.locks {
-		w.locks.take(open(v.Field(f.index)), f)
+// walkStruct returns the image of a struct, with the fields that info lists.
+func (w *walker) walkStruct(v reflect.Value, info *typeInfo) *Image {
+	// The locks come first, since they guard the other fields.
+	for _, f := range info.locks {
+		w.locks.take(accessible(v.Field(f.index)), f)
 	}
-	for i := range how.marked {
-		f := &how.marked[i]
-		w.noteMarked(f.mark, f.Name, open(v.Field(f.Index[0])))
+
+	// These fields are not in the image, but the survey and the second walk need them.
+	for i := range info.marked {
+		f := &info.marked[i]
+		w.noteMarked(f.mark, f.Name, accessible(v.Field(f.Index[0])))
 	}
-	for _, i := range how.transactions {
+	for _, i := range info.transactions {
 		w.findInField(v, i)
 	}
 
-	parts := make([]Part, len(how.fields))
+	parts := make([]Part, len(info.fields))
 	for i := range parts {
-		f := &how.fields[i]
+		f := &info.fields[i]
 		value := v.Field(f.Index[0])
 		if !f.IsExported() {
-			value = open(value)
+			value = accessible(value)
 		}
 		parts[i] = Part{f.name, w.walk(value)}
 	}
 
 	out := join(Record, parts)
-	out.how = how
-	out.owner = how.owner
-	out.traits |= how.traits
-	if how.hasLayout || how.inHeap.Load() {
-		out.traits |= pending
-		w.shaped = append(w.shaped, out)
+	out.info = info
+	out.owner = info.owner
+	out.traits |= info.traits
+	if info.hasLayout || info.inHeap.Load() {
+		out.traits |= unnormalized
+		w.layoutStructs = append(w.layoutStructs, out)
 	}
 	return out
 }

@@ -19,18 +19,21 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/library"
 )
 
+// This file has the readers for well-known types, whose fields do not represent their values. Each reader builds the
+// image of an addressable value of its type.
+
 // stringerTypes lists the standard library types that are fully described by their String method.
 var stringerTypes = []reflect.Type{
 	reflect.TypeFor[strings.Builder](), reflect.TypeFor[big.Int](), reflect.TypeFor[big.Rat](),
-	reflect.TypeFor[regexp.Regexp](), reflect.TypeFor[netip.Addr](), reflect.TypeFor[netip.AddrPort](), reflect.TypeFor[netip.Prefix](),
-	reflect.TypeFor[net.IP](), reflect.TypeFor[net.IPNet](),
+	reflect.TypeFor[regexp.Regexp](), reflect.TypeFor[netip.Addr](), reflect.TypeFor[netip.AddrPort](),
+	reflect.TypeFor[netip.Prefix](), reflect.TypeFor[net.IP](), reflect.TypeFor[net.IPNet](),
 	reflect.TypeFor[net.IPAddr](), reflect.TypeFor[net.TCPAddr](), reflect.TypeFor[net.UDPAddr](),
 	reflect.TypeFor[net.UnixAddr](), reflect.TypeFor[time.Location](),
 }
 
-// specialOf returns a function that builds the image of a value of type t, if t's fields do not represent its value, as
-// with time.Time, sync.Map or a database. For other types it returns nil.
-func specialOf(t reflect.Type) func(*walker, reflect.Value) *Image {
+// customReaderOf returns a function that builds the image of a value of type t, if t's fields do not represent its
+// value, as with time.Time, sync.Map or a database. For other types it returns nil.
+func customReaderOf(t reflect.Type) func(*walker, reflect.Value) *Image {
 	switch {
 	case slices.Contains(stringerTypes, t):
 		return stringerImage
@@ -51,7 +54,9 @@ func specialOf(t reflect.Type) func(*walker, reflect.Value) *Image {
 	case t == reflect.TypeFor[clist.List]():
 		return listImage
 	case t == reflect.TypeFor[clist.Element]():
-		return func(w *walker, v reflect.Value) *Image { return w.walkAny(v.Addr().Interface().(*clist.Element).Value) }
+		return func(w *walker, v reflect.Value) *Image {
+			return w.walkAny(v.Addr().Interface().(*clist.Element).Value)
+		}
 	case t == reflect.TypeFor[bytes.Buffer]():
 		return bufferImage
 	case t.PkgPath() == "unique" && strings.HasPrefix(t.Name(), "Handle["):
@@ -61,7 +66,7 @@ func specialOf(t reflect.Type) func(*walker, reflect.Value) *Image {
 			return atomicImage
 		}
 	case t == reflect.TypeFor[sql.DB]():
-		return guarded(sqliteImage)
+		return recovering(sqliteImage)
 	case t.Name() == "DB":
 		return readerOf(library.OfMain(t.PkgPath()).Store)
 	}
@@ -72,21 +77,22 @@ func specialOf(t reflect.Type) func(*walker, reflect.Value) *Image {
 func readerOf(store string) func(*walker, reflect.Value) *Image {
 	switch store {
 	case library.Bolt:
-		return guarded(boltImage)
+		return recovering(boltImage)
 	case library.Badger:
-		return guarded(badgerImage)
+		return recovering(badgerImage)
 	case library.BuntDB:
-		return guarded(buntImage)
+		return recovering(buntImage)
 	case library.LevelDB:
-		return guarded(levelImage)
+		return recovering(levelDBImage)
 	case library.Pebble:
-		return guarded(pebbleImage)
+		return recovering(pebbleImage)
 	}
 	return nil
 }
 
 // timeImage captures an instant with its offset, and the name of a zone with rules. A time in time.Local reads as in
-// UTC: time.Unix and time.Now give that zone also to programs that use only the instant. That errs towards a pass.
+// UTC: time.Unix and time.Now give that zone also to programs that use only the instant. A program that does depend on
+// the local offset is missed here.
 func timeImage(_ *walker, v reflect.Value) *Image {
 	at := *v.Addr().Convert(reflect.TypeFor[*time.Time]()).Interface().(*time.Time)
 	if at.Location() == time.Local || at.Location().String() == "Local" {
@@ -102,7 +108,7 @@ func timeImage(_ *walker, v reflect.Value) *Image {
 
 // decimalImage captures a decimal of shopspring/decimal without its trailing zeros, which its encodings drop.
 func decimalImage(_ *walker, v reflect.Value) *Image {
-	value := open(v.Field(0)).Interface().(*big.Int)
+	value := accessible(v.Field(0)).Interface().(*big.Int)
 	if value == nil || value.Sign() == 0 {
 		return NewLeaf(Leaf, "0", true)
 	}
@@ -123,12 +129,12 @@ func syncMapImage(w *walker, v reflect.Value) *Image {
 	v.Addr().Interface().(*sync.Map).Range(func(key, value any) bool {
 		k := reflect.ValueOf(key)
 		if _, isText := key.(string); !isText {
-			k = reflect.ValueOf(&key).Elem() // its type counts
+			k = reflect.ValueOf(&key).Elem() // the key stays in an interface, so that its type is compared
 		}
-		parts = append(parts, w.entry(k, reflect.ValueOf(&value).Elem()))
+		parts = append(parts, w.newMapEntry(k, reflect.ValueOf(&value).Elem()))
 		return true
 	})
-	return w.table(parts)
+	return w.walkEntries(parts)
 }
 
 func listImage(w *walker, v reflect.Value) *Image {
@@ -141,7 +147,7 @@ func listImage(w *walker, v reflect.Value) *Image {
 
 func bufferImage(w *walker, v reflect.Value) *Image {
 	b := v.Addr().Interface().(*bytes.Buffer)
-	return w.text(b.String(), b.Len() == 0)
+	return w.textImage(b.String(), b.Len() == 0)
 }
 
 func stringerImage(_ *walker, v reflect.Value) *Image {
