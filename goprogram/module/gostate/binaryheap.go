@@ -7,93 +7,89 @@ import (
 	"strings"
 )
 
+// Two priority queues with the same elements may hold them in different orders, since the order within a binary heap
+// depends on the order of insertion. This file recognizes heaps, so that twins are compared by their sorted elements.
+
 // isHeap reports whether t is a slice that implements heap.Interface.
 //
-// The order in a heap follows that of the insertions. Only the names of the methods are checked, not that order, which
-// errs towards a warning for a stack or a queue that has them too.
-func (s *State) isHeap(t *goType) bool {
+// Only the names of the methods are checked, and not the heap's invariant. So a stack or a queue with such methods
+// counts as a heap, and a difference in its order causes only a warning.
+func (sc *shapeClassifier) isHeap(t *goType) bool {
 	isNamedSlice := t.kind == reflect.Slice && !strings.HasPrefix(t.name, "[]")
-	return isNamedSlice && s.hasHeapMethods(t)
+	return isNamedSlice && sc.hasHeapMethods(t)
 }
 
-func (s *State) hasHeapMethods(t *goType) bool {
-	return s.declaresPair(t, "Push", "Pop") && s.declaresPair(t, "Less", "Swap")
+func (sc *shapeClassifier) hasHeapMethods(t *goType) bool {
+	return sc.types.declaresPair(t, "Push", "Pop") && sc.types.declaresPair(t, "Less", "Swap")
 }
 
 // heapField is the field in which a struct keeps the elements of a heap.
 type heapField struct {
 	name string
-	// slice stands for the type of the elements' slice, and has the shape of a heap.
+	// slice is a copy of the type of the elements' slice, marked as a heap. Other slices of that type stay unmarked.
 	slice *goType
-	// indirect is set if the field points to a list, which has the slice at offset.
+	// indirect is set if the field points to a struct that holds the slice.
 	indirect bool
-	offset   uint64
+	// offset is the offset of the slice in that struct, if indirect is set.
+	offset uint64
 }
 
-// heapFieldOf returns the field with the elements, if the struct t implements heap.Interface, or is a library's type
-// that is called a heap and holds a function to order them. Otherwise it returns nil.
+// heapFieldOf returns the field with the elements if the struct t is a heap, and otherwise nil. A struct is a heap if
+// it implements heap.Interface, or if it is a library's, has a name that ends in "heap", and has one function field.
 //
-// The name finds the heaps that do without package heap. It errs towards a warning, as isHeap does.
-func (s *State) heapFieldOf(t *goType) *heapField {
+// The test by name finds the heaps that do not use container/heap. As with isHeap, a wrong guess causes a warning in
+// place of a violation.
+func (sc *shapeClassifier) heapFieldOf(t *goType) *heapField {
 	name, _, _ := strings.Cut(t.name, "[")
 	isCalledHeap := !t.shape.own && strings.HasSuffix(strings.ToLower(name), "heap")
-	_, hasOrder := s.onlyField(t, reflect.Func)
-	if !s.hasHeapMethods(t) && !(isCalledHeap && hasOrder) {
+	_, hasOrder := sc.types.onlyField(t, reflect.Func)
+	if !sc.hasHeapMethods(t) && !(isCalledHeap && hasOrder) {
 		return nil
 	}
 
-	f, found := s.onlyField(t, reflect.Slice)
+	// The elements are in the only slice. In github.com/emirpasic/gods, that slice is behind the only pointer.
+	f, found := sc.types.onlyField(t, reflect.Slice)
 	h := &heapField{name: f.name}
-	if list, ok := s.onlyField(t, reflect.Pointer); !found && ok && isCalledHeap { // as in github.com/emirpasic/gods
-		f, found = s.onlyField(s.elem(s.typeAt(list.typeAt)), reflect.Slice)
+	if list, ok := sc.types.onlyField(t, reflect.Pointer); !found && ok && isCalledHeap {
+		f, found = sc.types.onlyField(sc.types.elem(sc.types.typeAt(list.typeAt)), reflect.Slice)
 		h = &heapField{name: list.name, indirect: true, offset: f.offset}
 	}
 	if !found {
 		return nil
 	}
 
-	h.slice = new(*s.typeAt(f.typeAt))
+	h.slice = new(*sc.types.typeAt(f.typeAt))
 	h.slice.shape = &shape{heap: true}
-	s.markHeapElements(h.slice)
+	sc.markHeapElements(h.slice)
 	return h
 }
 
-// onlyField returns the field of a kind, if t has exactly one.
-func (s *State) onlyField(t *goType, kind reflect.Kind) (only structField, ok bool) {
-	n := 0
-	for _, f := range t.fields {
-		if s.typeAt(f.typeAt).kind == kind {
-			only = f
-			n++
-		}
-	}
-	return only, n == 1
-}
-
-func (s *State) markHeapElements(heap *goType) {
-	elem := s.elem(heap)
+// markHeapElements records that the elements of the slice type heap lie in a heap, so that their index fields may count
+// as layout.
+func (sc *shapeClassifier) markHeapElements(heap *goType) {
+	elem := sc.types.elem(heap)
 	if elem.kind == reflect.Pointer {
-		elem = s.elem(elem)
+		elem = sc.types.elem(elem)
 	}
-	s.shapeOf(elem).inHeap = true
+	sc.shapeOf(elem).inHeap = true
 }
 
-// exposeHeap makes the field h among the fields of a struct read as a heap.
-func (s *State) exposeHeap(fields []namedValue, h *heapField) {
+// exposeHeap changes the field h among the fields of a struct, so that it reads as a slice that is a heap.
+func (tv *twinViewer) exposeHeap(fields []namedValue, h *heapField) {
 	for i, f := range fields {
 		switch {
 		case f.name != h.name:
 		case !h.indirect:
 			fields[i].t = h.slice
-		case s.word(f.at) != 0:
-			fields[i].value = value{h.slice, s.word(f.at) + h.offset}
+		case tv.mem.word(f.at) != 0:
+			fields[i].value = value{h.slice, tv.mem.word(f.at) + h.offset}
 		}
 	}
 }
 
 // sortedView returns the view of a slice with its elements in the order of their texts.
-func (s *State) sortedView(slice value) view {
-	w := s.slice(slice)
+func (tv *twinViewer) sortedView(slice value) view {
+	w := tv.containers.sliceView(slice)
 	if w.each == nil {
 		return w
 	}
@@ -102,17 +98,20 @@ func (s *State) sortedView(slice value) view {
 	return view{form: listForm, each: func(yield func(_, elem value) bool) {
 		var elements []entry
 		for _, elem := range each {
-			if s.matching && s.shapeOf(slice.t).heap { // an element may lead back to the heap
+			if tv.views.matching && tv.shapes.shapeOf(slice.t).heap { // an element may lead back to the heap
 				break
 			}
-			elements = append(elements, entry{s.matchText(elem, tieLimits), elem})
+			elements = append(elements, entry{tv.format.matchText(elem, tieLimits), elem})
 		}
+
 		slices.SortStableFunc(elements, func(a, b entry) int {
 			if a.key != b.key {
 				return cmp.Compare(a.key, b.key)
 			}
-			return cmp.Compare(s.heapIndex(a.elem), s.heapIndex(b.elem)) // it may be data, and the texts omit it
+			// The texts omit the index field, which may be data, so it breaks ties.
+			return cmp.Compare(tv.heapIndex(a.elem), tv.heapIndex(b.elem))
 		})
+
 		for _, e := range elements {
 			if !yield(value{}, e.elem) {
 				return

@@ -17,7 +17,8 @@ type Summary struct {
 // Lookup returns the value at a path, or nil if the state has none there.
 func (s *State) Lookup(path string, o Options) (*Summary, error) { return s.LookupFrom(nil, path, o) }
 
-// LookupFrom is like Lookup for a path of the state other, whose version may have renamed fields. other may be nil.
+// LookupFrom is like Lookup for a path that was written for the state other. That state may be of a version in which
+// fields have other names. other may be nil.
 func (s *State) LookupFrom(other *State, path string, o Options) (found *Summary, err error) {
 	parsed, err := parsePath(path)
 	if err != nil {
@@ -25,11 +26,13 @@ func (s *State) LookupFrom(other *State, path string, o Options) (found *Summary
 	}
 
 	s.begin(o)
-	s.setPeer(other)
+	if other != nil {
+		s.renames.setPeer(other.program)
+	}
 	failed := catchFailure(func() {
 		var w view
-		if w, _, err = s.find(parsed.labels); err == nil {
-			found = &Summary{Text: s.inlineView(w, changeLimits), IsZero: s.isZeroView(w)}
+		if w, _, err = s.finder.find(s.root, parsed.labels); err == nil {
+			found = &Summary{Text: s.format.inlineView(w, changeLimits), IsZero: s.views.isZeroView(w)}
 		}
 	})
 	if errors.As(err, new(*PathError)) {
@@ -38,9 +41,12 @@ func (s *State) LookupFrom(other *State, path string, o Options) (found *Summary
 	return found, errors.Join(failed, err)
 }
 
+// zeroTexts has the texts of the leaves that are zero values.
 var zeroTexts = []string{"nil", "0", "false", "0s", "time.Time{}", "(0+0i)"}
 
-func (s *State) isZeroView(w view) bool {
+// isZeroView reports whether w is the zero value of its type.
+func (vw *viewer) isZeroView(w view) bool {
+	// An interface, pointer, slice or map that is not nil is not zero, whatever it holds.
 	if w.boxed || w.pointee != (extent{}) || w.storage != (extent{}) {
 		return false
 	}
@@ -50,13 +56,13 @@ func (s *State) isZeroView(w view) bool {
 		return slices.Contains(zeroTexts, w.text)
 	case stringForm:
 		isZero := true
-		s.chunks(w.data, w.length, func(chunk []byte) { isZero = isZero && len(bytes.Trim(chunk, "\x00")) == 0 })
+		vw.mem.chunks(w.data, w.length, func(chunk []byte) { isZero = isZero && len(bytes.Trim(chunk, "\x00")) == 0 })
 		return isZero
 	case recordForm:
-		return !slices.ContainsFunc(w.fields, func(f namedValue) bool { return !s.isZeroView(s.view(f.value)) })
-	case listForm, tableForm:
+		return !slices.ContainsFunc(w.fields, func(f namedValue) bool { return !vw.isZeroView(vw.view(f.value)) })
+	case listForm, mapForm:
 		for key, elem := range w.each {
-			if key.t != nil || !s.isZeroView(s.view(elem)) {
+			if key.t != nil || !vw.isZeroView(vw.view(elem)) {
 				return false
 			}
 		}

@@ -16,10 +16,10 @@ type Options struct {
 	Steps int64
 	// Day makes the times of that day in UTC read without their date.
 	Day time.Time
-	// Familiar makes enums, decimals, UUIDs and network addresses read as their owner writes them. It is for people: the
+	// Familiar makes enums, decimals, UUIDs and network addresses read in their usual notation. It is for people: the
 	// values in JSON are those without it.
 	Familiar bool
-	// ByField prepares Changes.Groups. No field's changes then keep another's out of the list.
+	// ByField prepares Changes.Groups. Each group then has its first changes in the list, even beyond Values.
 	ByField bool
 	// KeepPages fetches each page once, and keeps it until the State's next operation. Otherwise 32 MiB are cached, and
 	// in a larger state nearly every pointer costs a fetch, since a map's entries are not visited by address.
@@ -33,26 +33,13 @@ const (
 	defaultSteps  = 2_000_000_000
 )
 
-// The value that a path names shows more than the values within it.
+// These limits of Show apply to each node. The value that the path names shows more items and bytes than the inner
+// values do.
 const (
 	shownItems, shownInnerItems = 100, 20
 	shownBytes, shownInnerBytes = 4096, 200
 	shownDepth                  = 16
 )
-
-// begin starts an operation.
-func (s *State) begin(o Options) {
-	o.Values = cmp.Or(o.Values, defaultValues)
-	s.options = o
-	s.upgradeTo, s.twins, s.matching = nil, nil, false
-	s.peer = nil
-	s.steps = cmp.Or(o.Steps, defaultSteps)
-
-	s.kept, s.peerKept = nil, nil
-	if o.KeepPages {
-		s.kept = make([][]byte, min(s.memory.Pages, maxPages))
-	}
-}
 
 // Node is a value of a state, with as much of its contents as the limits allow.
 type Node struct {
@@ -67,13 +54,18 @@ type Node struct {
 	// SameAs replaces the children of an object that is shown at another path.
 	SameAs   *string `json:"same_as,omitempty"`
 	Children []*Node `json:"children,omitempty"`
-	// More counts the children or bytes that are left out, and MorePath shows them.
-	More     uint64 `json:"more,omitempty"`
+	// More counts the children or bytes that are left out.
+	More uint64 `json:"more,omitempty"`
+	// MorePath is the path at which Show continues with them.
 	MorePath string `json:"more_path,omitempty"`
 
+	// label is the node's field name, index or key in its parent.
 	label string
-	view  view // until it is expanded; then only its form and type remain
-	from  int  // the position of the first child or byte
+	// view is the node's value. Once the node is expanded, only its form and type remain.
+	view view
+	// from is the position of the first child or byte that is shown.
+	from int
+	// depth is the number of steps from the value that the path names.
 	depth int
 }
 
@@ -87,8 +79,8 @@ func (s *State) Show(path string, o Options) (root *Node, err error) {
 	s.begin(o)
 	failed := catchFailure(func() {
 		root = &Node{from: parsed.from}
-		if root.view, root.Path, err = s.find(parsed.labels); err == nil {
-			s.expandAll(root)
+		if root.view, root.Path, err = s.finder.find(s.root, parsed.labels); err == nil {
+			s.format.expandAll(root, s.options.Values)
 		}
 	})
 	if err = cmp.Or(failed, err); err != nil {
@@ -97,30 +89,30 @@ func (s *State) Show(path string, o Options) (root *Node, err error) {
 	return root, nil
 }
 
-// expandAll goes breadth first. A large first field then cannot use up the limit before the others appear, and a shared
-// object is shown at its shortest path.
-func (s *State) expandAll(root *Node) {
-	left := s.options.Values
+// expandAll fills in root, and gives it at most limit descendants. It goes breadth first. A large first field then
+// cannot use up the limit before the others appear, and a shared object is shown at its shortest path.
+func (fm *formatter) expandAll(root *Node, limit int) {
+	left := limit
 	shownAt := map[identity]string{}
 
 	for queue := []*Node{root}; len(queue) > 0; queue = queue[1:] {
 		n := queue[0]
 		w := n.view
 		n.view = view{form: w.form, typeName: w.typeName, boxed: w.boxed}
-		n.Type, n.Kind, n.State = w.typeName, kindNames[w.form], w.state
+		n.Type, n.Kind, n.State = w.typeName, kindNames[w.form], w.status
 
 		path, isShown := shownAt[w.identity]
 		switch {
 		case w.familiar != "" && n.from == 0:
-			n.Kind, n.Value = "value", s.inlineView(w, changeLimits)
+			n.Kind, n.Value = "value", fm.inlineView(w, changeLimits)
 		case w.form == stringForm:
-			s.expandString(n, w)
+			fm.expandString(n, w)
 		case n.Kind == "value":
-			n.Value = s.inlineView(w, changeLimits)
+			n.Value = fm.inlineView(w, changeLimits)
 		case isShown:
 			n.SameAs = &path
 		default:
-			s.expandChildren(n, w, left)
+			fm.expandChildren(n, w, left)
 			if w.identity != (identity{}) && len(n.Children) > 0 {
 				shownAt[w.identity] = n.Path
 			}
@@ -131,14 +123,15 @@ func (s *State) expandAll(root *Node) {
 }
 
 var kindNames = map[form]string{leafForm: "value", stringForm: "value", hiddenForm: "value", recordForm: "struct",
-	listForm: "list", tableForm: "map"}
+	listForm: "list", mapForm: "map"}
 
-func (s *State) expandString(n *Node, w view) {
+// expandString gives n the text of a string, or as much of it as is shown.
+func (fm *formatter) expandString(n *Node, w view) {
 	limit := uint64(shownInnerBytes)
 	if n.depth == 0 {
 		limit = shownBytes
 	}
-	text, shown := s.stringText(w, uint64(n.from), limit)
+	text, shown := fm.scalars.stringText(w, uint64(n.from), limit)
 	n.Value = withType(w, text)
 
 	if next := uint64(n.from) + shown; next < w.length {
@@ -147,12 +140,12 @@ func (s *State) expandString(n *Node, w view) {
 }
 
 // expandChildren gives n at most left children.
-func (s *State) expandChildren(n *Node, w view, left int) {
+func (fm *formatter) expandChildren(n *Node, w view, left int) {
 	limit := shownInnerItems
 	switch {
 	case n.depth >= shownDepth:
 		limit = 0
-	case w.form == recordForm && n.depth > 0 && shownFields(w) > left: // a part of a struct would mislead
+	case w.form == recordForm && n.depth > 0 && shownFields(w) > left: // a struct with missing fields would mislead
 		limit = 0
 	case w.form == recordForm:
 		limit = len(w.fields)
@@ -160,7 +153,7 @@ func (s *State) expandChildren(n *Node, w view, left int) {
 		limit = shownItems
 	}
 
-	items, total, reason := s.items(w, n.from, min(limit, left))
+	items, total, reason := fm.items(w, n.from, min(limit, left))
 	if reason != "" {
 		n.Kind, n.Value, n.view.form = "value", unreadableLeaf(reason).text, leafForm
 		return

@@ -2,56 +2,26 @@ package gostate
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
-	"strconv"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 )
 
-// stringText formats at most limit bytes of a string, from the byte at from on. shown is their number.
-func (s *State) stringText(w view, from, limit uint64) (text string, shown uint64) {
-	from = min(from, w.length)
-	b := s.bytes(w.data+from, min(w.length-from, limit))
+// formatter turns views into text: one line (this file), labelled items in order (items.go), or the nodes of Show.
+type formatter struct {
+	mem      *reader
+	declared *declarationReader
+	renames  *renameTable
+	views    *viewer
+	scalars  *scalarFormatter
 
-	// A cut within a character would show bytes that look invalid.
-	whole := b
-	if isCut := uint64(len(b)) < w.length-from; isCut {
-		for i := 1; i < utf8.UTFMax && len(whole) > 1 && !utf8.Valid(whole); i++ {
-			whole = whole[:len(whole)-1]
-		}
-	}
-	if utf8.Valid(whole) {
-		b = whole
-	}
-
-	isControl := func(r rune) bool { return !unicode.IsPrint(r) && !unicode.IsSpace(r) }
-	if w.isBytes && (!utf8.Valid(b) || strings.ContainsFunc(string(b), isControl)) {
-		return "0x" + hex.EncodeToString(b), uint64(len(b))
-	}
-	return strconv.Quote(string(b)), uint64(len(b))
-}
-
-// digest returns the SHA-256 of n bytes.
-func (s *State) digest(at, n uint64) (sum [sha256.Size]byte) {
-	h := sha256.New()
-	s.chunks(at, n, func(chunk []byte) { h.Write(chunk) })
-	h.Sum(sum[:0])
-	return sum
-}
-
-// summary describes bytes that are too many to show, so that different ones read differently.
-func (s *State) summary(at, n uint64) string {
-	sum := s.digest(at, n)
-	return fmt.Sprintf("%d bytes, hash %x", n, sum[:8])
+	// inlining is the number of calls of inlineView that are in progress.
+	inlining int
 }
 
 // impliedTypes are the types that a literal in an interface has without saying so.
 var impliedTypes = map[string]bool{"bool": true, "int": true, "string": true}
 
-// withType returns the text of a leaf or string, with its type if only the value tells that.
+// withType returns the text of a leaf or string. For a value in an interface it adds the type, as in uint16(7).
 func withType(w view, text string) string {
 	if !w.boxed || impliedTypes[w.typeName] || strings.HasPrefix(text, "<") {
 		return text
@@ -61,39 +31,46 @@ func withType(w view, text string) string {
 
 // inlineLimits bound a value that is written on one line.
 type inlineLimits struct {
-	values int    // in all
-	items  int    // of one list or table
-	bytes  uint64 // of one string
-	from   uint64 // the first byte of a string that is shown
+	// values bounds the number of values in the whole line.
+	values int
+	// items bounds the items of one list or map.
+	items int
+	// bytes bounds the bytes of one string.
+	bytes uint64
+	// from is the offset of the first byte of a string that is shown.
+	from uint64
 }
 
 var (
-	// keyLimits are those of a map's keys, which must nearly always be whole: they are part of paths.
+	// keyLimits apply to a map's keys. They are generous, since a key is a part of paths and should be whole.
 	keyLimits = inlineLimits{values: 256, items: 64, bytes: 1024}
-	// changeLimits are those of the values in a Change.
+	// changeLimits apply to the values in a Change.
 	changeLimits = inlineLimits{values: 24, items: 6, bytes: 80}
 )
 
-// inliner writes a value on one line. What exceeds its limits reads as "…".
+// inliner writes a value on one line. The parts beyond its limits read as "…".
 type inliner struct {
-	*State
+	format *formatter
 	limits inlineLimits
 	out    strings.Builder
-	open   []identity // the objects that are being written
+	open   []identity // the enclosing objects, to detect cycles
 }
 
 // inline returns v as one line.
-func (s *State) inline(v value, limits inlineLimits) string { return s.inlineView(s.view(v), limits) }
+func (fm *formatter) inline(v value, limits inlineLimits) string {
+	return fm.inlineView(fm.views.view(v), limits)
+}
 
-func (s *State) inlineView(w view, limits inlineLimits) string {
+// inlineView is like inline for a view.
+func (fm *formatter) inlineView(w view, limits inlineLimits) string {
 	// A key can lead to its own map, whose keys would be written in turn.
-	if s.inlining >= maxInlining {
+	if fm.inlining >= maxInlining {
 		return "…"
 	}
-	s.inlining++
-	defer func() { s.inlining-- }()
+	fm.inlining++
+	defer func() { fm.inlining-- }()
 
-	in := inliner{State: s, limits: limits}
+	in := inliner{format: fm, limits: limits}
 	in.write(w)
 	return in.out.String()
 }
@@ -103,11 +80,12 @@ const maxInlining = 4
 
 func (in *inliner) write(w view) {
 	in.writeValue(w)
-	if w.state != "" {
-		in.out.WriteString(" (" + w.state + ")")
+	if w.status != "" {
+		in.out.WriteString(" (" + w.status + ")")
 	}
 }
 
+// writeValue writes w without its status. Each value that it writes uses up one of limits.values.
 func (in *inliner) writeValue(w view) {
 	in.limits.values--
 	if w.familiar != "" {
@@ -123,17 +101,18 @@ func (in *inliner) writeValue(w view) {
 		in.out.WriteString(withType(w, w.text))
 		return
 	case stringForm:
-		text, shown := in.stringText(w, in.limits.from, in.limits.bytes)
+		text, shown := in.format.scalars.stringText(w, in.limits.from, in.limits.bytes)
 		if in.limits.from > 0 {
 			text = "…" + text
 		}
 		if in.limits.from+shown < w.length {
-			text += "… (" + in.summary(w.data, w.length) + ")"
+			text += "… (" + in.format.scalars.summary(w.data, w.length) + ")"
 		}
 		in.out.WriteString(withType(w, text))
 		return
 	}
 
+	// The remaining forms have items, which may lead back to an enclosing object.
 	for _, id := range in.open {
 		if id == w.identity && id != (identity{}) {
 			in.out.WriteString("<cycle>")
@@ -147,7 +126,7 @@ func (in *inliner) writeValue(w view) {
 	if w.form == recordForm {
 		limit = len(w.fields)
 	}
-	items, total, reason := in.items(w, 0, max(min(limit, in.limits.values), 0))
+	items, total, reason := in.format.items(w, 0, max(min(limit, in.limits.values), 0))
 	if reason != "" {
 		in.write(unreadableLeaf(reason))
 		return

@@ -1,7 +1,6 @@
 package gostate
 
 import (
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -10,55 +9,59 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// TwinOptions say what may differ between two instances of one module that have received the same calls.
+// TwinOptions say what may differ between twins: two instances of one module that have received the same calls, but
+// differ in map order, random numbers or the clock.
 type TwinOptions struct {
-	// Local has the fields that are not compared, unless WithLocal is set. It must be the same for all comparisons of a
-	// state, and of those that are reopened from it.
-	Local     []metadata.Field
+	// Local has the fields that //lockstep:local excuses. It must be the same for all comparisons of a state, and of
+	// the states that are reopened from it.
+	Local []metadata.Field
+	// WithLocal is set if the fields in Local are compared all the same.
 	WithLocal bool
-	// Rehashed is set if the seeds of hash/maphash differ, and so the buckets of the program's own hash tables.
+	// Rehashed is set if the seeds of hash/maphash differ, and so the buckets of the program's hash tables do.
 	Rehashed bool
 	// Restored is set if one state was decoded from a snapshot of the other. Two forms of one value are then layout.
 	Restored bool
-	// LocalOffset is that of time.Local in the second state. In the first it is 0, as in any module.
+	// LocalOffset is the offset of time.Local from UTC in the second state. In the first it is 0, as in any module.
 	LocalOffset time.Duration
 	// NoSignals leaves out channels, sync.WaitGroup and sync.Once. In a raft.FSM, they coordinate one process.
 	NoSignals bool
-	// Unordered makes the order within every slice layout.
+	// Unordered is set if the order of the elements counts as layout in every slice.
 	Unordered bool
 	// Ignored has further fields that are not compared.
 	Ignored []Member
 	// Skipped has fields, as Change.Field names them, whose changes are left out with those of their elements.
 	Skipped []string
 	// Excuses, unless it is nil, reports whether to leave out a change in a field or a package variable, as
-	// Change.Field names it. It is asked only about those that differ.
+	// Change.Field names it. It is called only for fields and variables that differ.
 	Excuses func(field string) bool
-	// ExcusesIn is like Excuses for each named struct around a change, with the part of the field that lies in it.
+	// ExcusesIn is like Excuses, but is called for each named struct around a change. It gets the struct's name, and
+	// the rest of the field's path from that struct on.
 	ExcusesIn func(typeName, field string) bool
 	// IsLatent, unless it is nil, reports whether the changes in a field go to TwinChanges.Latent, and nowhere else.
 	IsLatent func(field string) bool
 }
 
-// TwinChanges are the differences between twins.
+// TwinChanges are the differences between twins. They tell data from layout: the internal arrangement of a container,
+// such as the shape of a tree, which may differ between correct replicas (layout.go).
 type TwinChanges struct {
 	Changes
-	// LayoutOnly is set if there are changes, but none in an element or its order (layout.go).
+	// LayoutOnly is set if there are changes, but all are in layout. The list then has those changes.
 	LayoutOnly bool
 	// LayoutToo is set if there are changes of layout besides those listed.
 	LayoutToo bool
-	// Fields has the fields whose elements differ, also those beyond the end of the list.
+	// Fields has the fields whose data differs, even if their changes did not fit into the list.
 	Fields []ChangedField
 	// Latent has the first change of each shape in each field that TwinOptions.IsLatent selects. Differ ignores them.
 	Latent []Latent
 	// Excused is set if TwinOptions.Excuses or ExcusesIn has left out a change.
 	Excused bool
-	// Private has the private fields (reply.go) on the paths to those elements.
+	// Private has the fields on the paths to the differing data that encoders do not send to clients (reply.go).
 	Private []Member
-	// Public is set if one of them is an error, or if an encoder may show it (exposure.go).
+	// Public is set if a differing value is an error, or if an encoder may show it (exposure.go).
 	Public bool
 	// Guesses has the containers that differ, and whose differences were all taken for layout.
 	Guesses []Guess
-	// Telemetry has the libraries whose insides were left out (telemetry.go).
+	// Telemetry has the libraries whose internal structs were left out (telemetry.go).
 	Telemetry []string
 	// LocalTimes has the fields whose times were taken for equal, although their offsets differ (zone.go).
 	LocalTimes []string
@@ -69,9 +72,9 @@ func (c *TwinChanges) Differ() bool { return len(c.Fields) > 0 }
 
 // ChangedField is a field in which twins differ.
 type ChangedField struct {
-	// Name is as Change.Field.
+	// Name is the field in the notation of Change.Field.
 	Name string
-	// Replaced is set if an element of a list differs from that at its place in the twin, as after a change of order.
+	// Replaced is set if an element of a list differs from the twin's element at its index, as after a reordering.
 	Replaced bool
 	// IsDatabase is set if Name ends at a database or at its rows, and not at one of their fields.
 	IsDatabase bool
@@ -80,35 +83,39 @@ type ChangedField struct {
 // maxChangedFields bounds TwinChanges.Fields and Guesses. Only a recursive type has that many paths.
 const maxChangedFields = 100
 
-// twinRules are the rules of a running CompareTwins.
+// twinRules has the options and the findings of a running CompareTwins, which both of its passes share.
 type twinRules struct {
 	TwinOptions
 	// elementsOnly is set in the second pass, which ignores layout.
 	elementsOnly bool
-	// heaps has those that were seen in either pass, and heapPlaces the indices of their elements.
-	heaps      map[heapElement]bool
-	heapPlaces map[heapElement]int64
-	// replaced has the views of the values in replies that are not compared by their fields (reply.go).
+	// heaps has the priority queues that either pass has seen.
+	heaps map[heapElement]bool
+	// heapIndices has the index of each element of those heaps.
+	heapIndices map[heapElement]int64
+	// replaced has the views of the values in replies that are not compared by their fields (reply.go). It is nil
+	// except in CompareReplies.
 	replaced map[reference]view
-	// found receives the fields, guesses and libraries.
+	// found is the result so far.
 	found TwinChanges
 }
 
-// CompareTwins is like Compare for the whole states of twins. If any element differs, it lists no changes of layout.
+// CompareTwins is like Compare for the whole states of twins. If any data differs, it lists no changes of layout.
 func CompareTwins(a, b *State, t TwinOptions, o Options) (TwinChanges, error) {
 	return newTwinRules(t).compare(a, b, o)
 }
 
 func newTwinRules(t TwinOptions) *twinRules {
-	return &twinRules{TwinOptions: t, heaps: map[heapElement]bool{}, heapPlaces: map[heapElement]int64{}}
+	return &twinRules{TwinOptions: t, heaps: map[heapElement]bool{}, heapIndices: map[heapElement]int64{}}
 }
 
+// compare runs the passes of CompareTwins. The first compares layout too. Only if that finds changes does a second
+// pass, which ignores layout, show whether data differs.
 func (r *twinRules) compare(a, b *State, o Options) (TwinChanges, error) {
 	found := &r.found
 	pass := func() (err error) {
 		c := newComparison(a, b, false)
 		c.twins = r
-		found.Changes, err = c.complete(nil, o)
+		found.Changes, err = c.compareAll(nil, o)
 		return err
 	}
 	if err := pass(); err != nil || len(found.List) == 0 {
@@ -120,6 +127,8 @@ func (r *twinRules) compare(a, b *State, o Options) (TwinChanges, error) {
 	r.elementsOnly = true
 	err := pass()
 	found.Steps += all.Steps
+
+	// A container whose data differs is reported for that data, so nothing was guessed about it.
 	found.Guesses = slices.DeleteFunc(found.Guesses, func(g Guess) bool {
 		coversLatent := func(l Latent) bool { return g.covers(ChangedField{Name: l.Field}) }
 		return slices.ContainsFunc(found.Fields, g.covers) || slices.ContainsFunc(found.Latent, coversLatent)
@@ -144,11 +153,12 @@ func (c *comparison) noteTwinChange(before, after *view) {
 		return
 	}
 
-	c.notePrivate()
-	found.Public = found.Public || c.scope.exposure != withheld || isError(before) || isError(after)
+	c.twins.notePrivate(&c.a.shapes, c.path)
+	found.Public = found.Public || c.scope.exposure != notExposed || isError(before) || isError(after)
 
+	// Each field is listed once, for all its changes.
 	name := c.fieldText()
-	isElement := func(p pathStep) bool { return p.name == "" && p.state == nil }
+	isElement := func(p pathStep) bool { return p.name == "" && p.format == nil }
 	replaced := before != nil && after != nil && slices.ContainsFunc(c.path[1:], isElement)
 	if i := slices.IndexFunc(found.Fields, func(f ChangedField) bool { return f.Name == name }); i >= 0 {
 		found.Fields[i].Replaced = found.Fields[i].Replaced || replaced
@@ -176,15 +186,16 @@ func (c *comparison) isExcused() bool {
 
 	// Both are asked, since each marks its directives as used.
 	byPath := c.twins.Excuses != nil && c.twins.Excuses(c.fieldText())
-	byType := c.twins.ExcusesIn != nil && c.isExcusedByType()
+	byType := c.twins.ExcusesIn != nil && c.twins.isExcusedByType(&c.a.shapes, c.path)
 	if byPath || byType {
 		c.twins.found.Excused = true
 	}
 	return byPath || byType
 }
 
-// sameValue reports whether two views are forms of one value, between which an encoding need not distinguish.
-// A program can still tell nil from empty bytes, so this errs towards a warning.
+// sameValue reports whether two views are forms of one value, between which an encoding need not distinguish, such as
+// nil and empty bytes. A program can still tell those apart, but the difference counts as layout, and so causes only a
+// warning.
 func (r *twinRules) sameValue(a, b *view) bool {
 	noBytes := func(w *view) bool { return w.isBytes && w.length == 0 || w.form == leafForm && w.text == "nil" }
 	switch {
@@ -198,85 +209,11 @@ func (r *twinRules) sameValue(a, b *view) bool {
 	return false
 }
 
-// ignoresLayout reports whether this is the second pass of CompareTwins.
-func (s *State) ignoresLayout() bool { return s.twins != nil && s.twins.elementsOnly }
+// ignoresLayout reports whether this is the second pass of CompareTwins. r may be nil.
+func (r *twinRules) ignoresLayout() bool { return r != nil && r.elementsOnly }
 
-// twinView returns the view of a value that is neither well known, nor a pointer or an interface.
-func (s *State) twinView(v value) view {
-	if w, ok := s.containerView(v); ok {
-		return w
-	}
-
-	w := s.plainView(v)
-	w.plain = v.t
-	if w.form != recordForm {
-		return w
-	}
-	if h := s.shapeOf(v.t).heapField; h != nil {
-		s.exposeHeap(w.fields, h)
-	}
-	w.fields = slices.DeleteFunc(w.fields, func(f namedValue) bool {
-		return !s.twins.WithLocal && s.isLocal(v.t, f.name) || isBookkeeping(v.t, f.name) ||
-			slices.Contains(s.twins.Ignored, Member{v.t.at, f.name})
-	})
-	if s.twins.elementsOnly {
-		s.removeLayout(v, &w)
-	}
-	return w
-}
-
-// isBookkeeping reports whether a library changes a field of t when a value is only copied or encoded.
-// Generated messages lie in any package, so their cache is known only by its name. That errs towards equality.
-func isBookkeeping(t *goType, field string) bool {
-	return strings.HasSuffix(field, "X_sizecache") || // gogo/protobuf, and golang/protobuf before 1.4
-		t.pkg == "github.com/tidwall/btree" && (field == "isoid" || field == "cow")
-}
-
-// isLocal reports whether a //lockstep:local excuses a field of t.
-func (s *State) isLocal(t *goType, field string) bool {
-	return t.at != 0 && slices.ContainsFunc(s.twins.Local, func(l metadata.Field) bool {
-		return l.Name == field && s.isStructOf(t, l)
-	})
-}
-
-// isStructOf reports whether t is the struct that declares f.
-func (s *State) isStructOf(t *goType, f metadata.Field) bool {
-	if !slices.EqualFunc(t.fields, f.Struct, func(field structField, name string) bool { return field.name == name }) {
-		return false
-	}
-
-	// A struct without a name has a package only through its unexported fields.
-	if strings.HasPrefix(t.name, "struct {") {
-		return f.Type == "" && (t.pkg == "" || importPath(t.pkg) == f.Package)
-	}
-	name, _, _ := strings.Cut(t.name, "[")
-	_, name, _ = strings.Cut(name, ".")
-	return (name == f.Type || name == f.SameAs) && importPath(s.packageOf(t)) == f.Package
-}
-
-// Reopen is like Open for the memory of another instance of the same module. It saves the search for the state, which
-// takes much longer than a comparison of small states.
-func (s *State) Reopen(m Memory) (*State, error) {
-	if s.rootAt == 0 {
-		return s.program.Open(m)
-	}
-
-	// The types that package reflect makes lie in the heap, at addresses that depend on the instance.
-	maps.DeleteFunc(s.types, func(at uint64, _ *goType) bool { return at >= s.staticEnd })
-	other := &State{memory: m, cache: map[uint64]*cachedPage{}, release: s.release,
-		typesBase: s.typesBase, types: map[uint64]*goType{}, staticTypes: s.types, program: s.program, module: s.module,
-		readOnly: s.readOnly, staticEnd: s.staticEnd, functions: s.functions,
-		rootAt: s.rootAt, variablesAt: s.variablesAt, replyAt: s.replyAt}
-	other.begin(Options{})
-	err := catchFailure(func() {
-		if other.root = other.dynamic(value{anyType, s.rootAt}); other.root.t == nil {
-			fail("the program has no state yet")
-		}
-	})
-	return other, err
-}
-
-// variablesType is the type of the value by which a module for twins shows its package variables.
+// variablesType is the dynamic type of the variable in which a module that is built for twins lists its package
+// variables.
 const variablesType = "*[]state.Variable"
 
 // CompareVariables is like CompareTwins for the user's package variables, except those that //lockstep:ignore
@@ -285,9 +222,11 @@ func CompareVariables(a, b *State, t TwinOptions, o Options) (changes []Change, 
 	var before, after []namedValue
 	err = catchFailure(func() { before, after = a.variables(), b.variables() })
 
+	// Excuses is asked about whole variables below. The paths within a variable do not have its name.
 	excuses := t.Excuses
 	t.Excuses, t.ExcusesIn = nil, nil
 
+	// A comparison starts at the roots, so each variable takes their place in turn.
 	rootA, rootB := a.root, b.root
 	defer func() { a.root, b.root = rootA, rootB }()
 	for i := 0; i < min(len(before), len(after)) && err == nil; i++ {
@@ -300,6 +239,7 @@ func CompareVariables(a, b *State, t TwinOptions, o Options) (changes []Change, 
 		if found.Differ() && excuses != nil && excuses(name) {
 			continue
 		}
+
 		for _, c := range found.List {
 			if c.Path != "" && c.Path[0] != '[' {
 				c.Path = "." + c.Path
@@ -317,13 +257,13 @@ func (s *State) variables() (list []namedValue) {
 		return nil
 	}
 	s.begin(Options{})
-	for _, v := range emptyIfNil(s.view(value{anyType, s.variablesAt}), view{form: listForm}).each {
-		if s.isSet(v, "Ignored") || s.isSet(v, "Library") {
+	for _, v := range emptyIfNil(s.views.view(value{anyType, s.variablesAt}), view{form: listForm}).each {
+		if s.types.isSet(v, "Ignored") || s.types.isSet(v, "Library") {
 			continue
 		}
-		name := s.mustField(v, "Name", reflect.String)
-		list = append(list, namedValue{printable(string(s.bytes(s.word(name.at), s.word(name.at+wordSize)))),
-			s.dynamic(s.mustField(v, "Pointer", reflect.Interface))})
+		name := s.types.mustField(v, "Name", reflect.String)
+		text := printable(string(s.mem.bytes(s.mem.word(name.at), s.mem.word(name.at+wordSize))))
+		list = append(list, namedValue{text, s.types.dynamic(s.types.mustField(v, "Pointer", reflect.Interface))})
 	}
 	return list
 }
@@ -341,11 +281,11 @@ func (s *State) FindVariables() (found bool, err error) {
 
 // findInterface returns the address of the package variable that is an interface with a value of the named type, or 0.
 func (s *State) findInterface(typeName string) (found uint64) {
-	typesEnd := s.word(s.module + s.release.TypesEnd*wordSize)
-	for at := s.word(s.module + moduleVariables*wordSize); at < s.staticEnd && found == 0; at += wordSize {
-		if t := s.word(at); t >= s.typesBase && t < typesEnd {
+	typesEnd := s.mem.word(s.sections.module + s.program.release.TypesEnd*wordSize)
+	for at := s.runtime.variablesStart(); at < s.sections.staticEnd && found == 0; at += wordSize {
+		if t := s.mem.word(at); t >= s.sections.typesBase && t < typesEnd {
 			_ = catchUnreadable(func() {
-				if s.typeAt(t).name == typeName {
+				if s.types.typeAt(t).name == typeName {
 					found = at
 				}
 			})
