@@ -13,7 +13,7 @@
 // others are saved states of the original's machine (machine.go).
 //
 // A raft.FSM also gets calls between Snapshot and Persist (persist.go), and its fields are judged (fields.go). A
-// difference that only memory shows ends no check (latent.go), and becomes a row (rows.go). Probes find out whether
+// difference that only memory shows ends no check (latent.go), and becomes a row (fielddiff.go). Probes find out whether
 // snapshots carry it, or a package variable (probe.go).
 //
 // The same hooks let a replay look for a saved failure in further map orders (orders.go).

@@ -12,7 +12,7 @@ import (
 )
 
 // Most machines have caches and statistics, and every field of a raft.FSM is judged. A difference that no snapshot
-// carries is latent. It ends no check, so that its consequence can still show, and becomes a row (rows.go).
+// carries is latent. It ends no check, so that its consequence can still show, and becomes a row (fielddiff.go).
 // A directive with shapes only removes that row. The checks do the same work with it as without, so it hides no
 // consequence, and a search takes the same course after the paste.
 

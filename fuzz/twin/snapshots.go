@@ -11,7 +11,7 @@ import (
 	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 )
 
-// This file chooses where to save and what to call afterwards. restore.go and follow.go judge one such choice.
+// This file chooses where to save and what to call afterwards. restore.go and continuation.go judge one such choice.
 
 const (
 	// A search saves at the end of a sequence, and at one more place for each callsPerSave calls, up to maxSaves.
