@@ -40,7 +40,7 @@ func (d *difference) check() accept.Check {
 	switch {
 	case d.key.Problem == sequence.ProblemNondeterminism:
 		return d.variation.check()
-	case d.failure == changedSaver:
+	case d.failure == snapshotMutated:
 		return accept.Snapshot
 	case d.trial.overlap > 0:
 		return accept.Persist
@@ -61,8 +61,8 @@ func (t *trial) laterChecks() []accept.Check {
 	return checks
 }
 
-// excusing returns rules that also leave out the fields whose findings in one of the checks are accepted.
-func (p *Program) excusing(rules gostate.TwinOptions, checks ...accept.Check) gostate.TwinOptions {
+// withAcceptedFields returns rules that also leave out the fields whose findings in one of the checks are accepted.
+func (p *Program) withAcceptedFields(rules gostate.TwinOptions, checks ...accept.Check) gostate.TwinOptions {
 	if !p.isFSM {
 		return rules
 	}
@@ -76,7 +76,7 @@ func (p *Program) excusing(rules gostate.TwinOptions, checks ...accept.Check) go
 	// The prefix keeps a line without a field from covering a whole type or package.
 	excuses := func(prefix, field string) (excused bool) {
 		for _, d := range lines {
-			if strings.HasPrefix(d.Subject, prefix) && d.Covers(inField(d.Check, prefix+field)) {
+			if strings.HasPrefix(d.Subject, prefix) && d.Covers(fieldFinding(d.Check, prefix+field)) {
 				excused = p.app.Accepted.Accepts(d.Finding)
 			}
 		}
@@ -95,8 +95,8 @@ func (p *Program) acceptsAny(findings []accept.Finding) (accepted bool) {
 	return accepted
 }
 
-// inField is accept.In, also for a machine that is itself a map or a list.
-func inField(check accept.Check, path string) accept.Finding {
+// fieldFinding is accept.In, also for a machine that is itself a map or a list.
+func fieldFinding(check accept.Check, path string) accept.Finding {
 	f := accept.In(check, path)
 	if f.Subject == "" {
 		f.Subject = "the state"
@@ -109,21 +109,21 @@ func (p *Program) variableSubject(name string) string {
 	return strings.TrimPrefix(name, p.app.FSM.Package+".")
 }
 
-// inReply returns the finding of a check in the reply of k.
-func (p *Program) inReply(check accept.Check, k *call) accept.Finding {
+// replyFinding returns the finding of a check in the reply of k.
+func (p *Program) replyFinding(check accept.Check, k *call) accept.Finding {
 	if k.export == metadata.ApplyExport {
 		return accept.Finding{Check: check, Subject: accept.Replies}
 	}
 	return accept.Finding{Check: check, Subject: p.goName(k.export)}
 }
 
-// ofFailure returns the finding of a method or a property that has failed in d. ok is false if none has.
-func (p *Program) ofFailure(d *difference) (_ accept.Finding, ok bool) {
+// failureFinding returns the finding of a method or a property that has failed in d. ok is false if none has.
+func (p *Program) failureFinding(d *difference) (_ accept.Finding, ok bool) {
 	method := d.failure
 	switch {
 	case d.property != "":
 		return accept.Finding{Check: accept.Property, Subject: p.goName(d.property)}, true
-	case method == "" || method == changedSaver:
+	case method == "" || method == snapshotMutated:
 		return accept.Finding{}, false
 	case method == failedBeforePersist || method == failedAfterRestore:
 		method = "Apply"
@@ -141,10 +141,10 @@ var persistFailure = regexp.MustCompile(`^(in|its) Persist\b|, at \S+ in \S+\.Pe
 func (c *Checker) findings(d *difference) []accept.Finding {
 	var others []accept.Finding
 	paths := d.paths
-	if f, failed := c.ofFailure(d); failed {
+	if f, failed := c.failureFinding(d); failed {
 		others = append(others, f)
 	} else if d.reply != nil {
-		others = append(others, c.inReply(d.check(), &d.run.calls[d.at]))
+		others = append(others, c.replyFinding(d.check(), &d.run.calls[d.at]))
 	} else if d.warning == layoutWarning {
 		paths = fieldNames(&gostate.TwinChanges{}, d.fields)
 	} else if len(d.paths) == 0 {
@@ -152,12 +152,12 @@ func (c *Checker) findings(d *difference) []accept.Finding {
 			paths = append(paths, c.variableSubject(change.Field))
 		}
 	}
-	return accept.Union(d.inFields(paths), others...)
+	return accept.Union(d.fieldFindings(paths), others...)
 }
 
-func (d *difference) inFields(paths []string) (findings []accept.Finding) {
+func (d *difference) fieldFindings(paths []string) (findings []accept.Finding) {
 	for _, path := range paths {
-		findings = accept.Union(findings, inField(d.check(), path))
+		findings = accept.Union(findings, fieldFinding(d.check(), path))
 	}
 	return findings
 }
@@ -177,10 +177,10 @@ func (c *Checker) accepts(f accept.Finding) bool {
 func (c *Checker) addFindings(v *runner.Failure, d *difference, place string) {
 	// In an ordinary package, a field that differs is no violation, and nondeterminism needs a flag.
 	if !c.isFSM {
-		if f, failed := c.ofFailure(d); failed && d.warning == 0 {
+		if f, failed := c.failureFinding(d); failed && d.warning == 0 {
 			v.Findings = []accept.Finding{f}
 		} else if d.reply != nil && d.warning == 0 && d.key.Problem == sequence.ProblemSnapshots {
-			v.Findings = []accept.Finding{c.inReply(accept.Restore, &d.run.calls[d.at])}
+			v.Findings = []accept.Finding{c.replyFinding(accept.Restore, &d.run.calls[d.at])}
 		}
 		return
 	}
@@ -192,14 +192,14 @@ func (c *Checker) addFindings(v *runner.Failure, d *difference, place string) {
 	}
 
 	// rowsBeside replaces the suspects with shapes, once all shapes of their fields are known.
-	v.Suspects = d.inFields(d.earlier)
+	v.Suspects = d.fieldFindings(d.earlierPaths)
 	for _, l := range d.suspects {
 		v.Suspects = accept.Union(v.Suspects, accept.Finding{Check: d.check(), Subject: l.Subject, Shapes: l.Shape})
 	}
 }
 
-// violateSnapshot is like judge.violate for a difference in fields or a reply that a snapshot has caused.
-func (c *Checker) violateSnapshot(d *difference) bool {
+// reportSnapshotViolation is like judge.violate for a difference in fields or a reply that a snapshot has caused.
+func (c *Checker) reportSnapshotViolation(d *difference) bool {
 	isNew := !c.isFSM || c.chooseKey(d)
 	c.report(d)
 	return isNew
@@ -213,9 +213,9 @@ func (c *Checker) chooseKey(d *difference) bool {
 	})
 }
 
-// violate reports a violation of a twin, and returns whether that ends the twin. That of a raft.FSM has a key for each
+// reportViolation reports a violation of a twin, and returns whether that ends the twin. That of a raft.FSM has a key for each
 // field and reply, and its twin goes on past those that are known. One source may be read in several commands.
-func (j *judge) violate(d *difference) bool {
+func (j *judge) reportViolation(d *difference) bool {
 	if !j.isFSM {
 		j.report(d)
 		return true

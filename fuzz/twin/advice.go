@@ -19,7 +19,7 @@ func (c *Checker) onlyReads(r *run) (bool, error) {
 		if k.export != method {
 			continue
 		}
-		if c.first == nil || k.result.Status == fsm.StatusTrapped { // a panic discards what the call has written
+		if c.initialState == nil || k.result.Status == fsm.StatusTrapped { // a panic discards what the call has written
 			return false, nil
 		}
 

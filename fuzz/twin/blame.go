@@ -41,8 +41,8 @@ func (c *Checker) blame(d *difference) (hooks.Read, error) {
 	return guilty, nil
 }
 
-// passes reports whether the stack of r has a frame with the prefix.
-func passes(r hooks.Read, prefix string) bool {
+// hasFrame reports whether the stack of r has a frame with the prefix.
+func hasFrame(r hooks.Read, prefix string) bool {
 	return slices.ContainsFunc(r.Stack, func(frame string) bool { return strings.HasPrefix(frame, prefix) })
 }
 
@@ -73,7 +73,7 @@ func (c *Checker) sites(r *run, v variation) (sites []hooks.Read, err error) {
 		return useless
 	})
 
-	logs := func(r hooks.Read) bool { return passes(r, "log/") }
+	logs := func(r hooks.Read) bool { return hasFrame(r, "log/") }
 	others := slices.DeleteFunc(slices.Clone(sites), logs)
 	return append(others, slices.DeleteFunc(sites, func(r hooks.Read) bool { return !logs(r) })...), err
 }

@@ -31,8 +31,8 @@ type Checker struct {
 	order hooks.Settings
 	// reinstalled has the machines of twins whose initialization differs.
 	reinstalled map[hooks.Settings]*machine
-	// first is the original's initial state. If it is nil, fields cannot be read.
-	first                        *gostate.State
+	// initialState is the original's initial state. If it is nil, fields cannot be read.
+	initialState                 *gostate.State
 	hasVariables                 bool
 	compareWork, lastCompareWork uint64
 
@@ -49,32 +49,32 @@ type Checker struct {
 	// searching is set while a sequence of a search is checked, which saves work where it can, and glancing during
 	// Glance.
 	searching, glancing bool
-	// searches counts those sequences.
-	searches uint64
-	// listing has the methods whose replies follow map order.
-	listing map[string]bool
+	// searchedSequences counts those sequences.
+	searchedSequences uint64
+	// listsInMapOrder has the methods whose replies follow map order.
+	listsInMapOrder map[string]bool
 	// restoreReadsClock is set once a Restore has read the clock, or set a timer.
 	restoreReadsClock bool
 	// restoredReadsZone is set once a Restore, or a call after it, has read the local time zone.
 	restoredReadsZone bool
-	// differed counts how often each field has differed after a Restore.
-	differed map[string]int
-	// probes is for isProbeDue.
-	probes map[string]int
+	// restoreDiffCounts counts how often each field has differed after a Restore.
+	restoreDiffCounts map[string]int
+	// probeCounts is for isProbeDue.
+	probeCounts map[string]int
 
-	// observed has the latent differences, and carried the fields whose differences a snapshot has carried (latent.go).
-	observed map[runner.Key]*observation
-	carried  []string
+	// latentExamples has the latent differences, and carried the fields whose differences a snapshot has carried (latent.go).
+	latentExamples map[runner.Key]*latentExample
+	carriedFields  []string
 	// latentPaths has the paths of the latent differences without keys, by their subjects.
 	latentPaths map[string][]string
 	// databases has the subjects of the findings that stand for a whole database.
 	databases []string
 	// inGetter has the known keys for which isInGetter holds.
 	inGetter map[runner.Key]bool
-	// unsaved has the sequences that have first shown a latent difference, for saveAfterLatent.
-	unsaved []*sequence.Trace
-	// seeksRow is set while a row is reproduced. That needs no probes, and ends at the first example.
-	seeksRow bool
+	// pendingLatentTraces has the sequences that have first shown a latent difference, for saveAfterLatent.
+	pendingLatentTraces []*sequence.Trace
+	// reproducesFieldDiff is set while a row is reproduced. That needs no probes, and ends at the first example.
+	reproducesFieldDiff bool
 	// surveyed has the fields that a running survey has found. They are not compared again.
 	surveyed []string
 }
@@ -93,8 +93,8 @@ type difference struct {
 	// paths has the whole names of the fields that differ, without latent differences.
 	paths []string
 	// lost names the fields of a raft.FSM that differ after Restore. later has their changes if a call has made them.
-	lost  []string
-	later []gostate.Change
+	lost         []string
+	laterChanges []gostate.Change
 	// inVariable is set if fields has package variables that are state.
 	inVariable bool
 	// isLive is set if a snapshot holds the calls of an overlap, and applying them again does no harm.
@@ -106,13 +106,13 @@ type difference struct {
 	// latent is set if the difference is in that value. suspects has those that differ beside a reply or a property.
 	latent   *gostate.Latent
 	suspects []gostate.Latent
-	// earlier has the paths of the other fields that differed before, each a violation by itself.
-	earlier []string
-	// isKept is set if latent is between a new instance and a lagging one. shapeless is set if it follows an earlier
+	// earlierPaths has the paths of the other fields that differed before, each a violation by itself.
+	earlierPaths []string
+	// keptByLagging is set if latent is between a new instance and a lagging one. shapeless is set if it follows an earlier
 	// difference, and so has its shape by chance.
-	isKept, shapeless bool
-	// others has the result of a survey.
-	others []string
+	keptByLagging, followsEarlierDiff bool
+	// surveyedFields has the result of a survey.
+	surveyedFields []string
 
 	variation variation
 	trial     trial
@@ -122,8 +122,8 @@ type difference struct {
 	unsetField string
 	// layoutToo is set if the layout of a container differs, besides fields.
 	layoutToo bool
-	// listing is set if the order in the reply differs between any two replicas.
-	listing bool
+	// listsInMapOrder is set if the order in the reply differs between any two replicas.
+	listsInMapOrder bool
 }
 
 // endsCheck reports whether d is a violation after which a check need not go on.
@@ -155,8 +155,8 @@ func (p *Program) NewChecker(engine *canister.Engine) (*Checker, error) {
 
 func (p *Program) newCheckerIn(engine *canister.Engine, order hooks.Settings) (_ *Checker, err error) {
 	c := &Checker{Program: p, engine: engine, order: order, reinstalled: map[hooks.Settings]*machine{},
-		known: map[runner.Key]*trial{}, listing: map[string]bool{}, differed: map[string]int{},
-		probes: map[string]int{}, observed: map[runner.Key]*observation{}, latentPaths: map[string][]string{},
+		known: map[runner.Key]*trial{}, listsInMapOrder: map[string]bool{}, restoreDiffCounts: map[string]int{},
+		probeCounts: map[string]int{}, latentExamples: map[runner.Key]*latentExample{}, latentPaths: map[string][]string{},
 		inGetter: map[runner.Key]bool{}}
 	if c.original, err = p.install(engine, order); err != nil {
 		return nil, err
@@ -164,16 +164,16 @@ func (p *Program) newCheckerIn(engine *canister.Engine, order hooks.Settings) (_
 
 	layout, err := gostate.ReadProgram(p.app.Wasm)
 	if err == nil {
-		c.first, err = layout.Open(c.original.initial.memory)
+		c.initialState, err = layout.Open(c.original.initial.memory)
 	}
 	if err == nil {
-		c.hasVariables, err = c.first.FindVariables()
+		c.hasVariables, err = c.initialState.FindVariables()
 	}
 	if err == nil && len(p.Partial) > 0 {
-		err = c.first.FindReply()
+		err = c.initialState.FindReply()
 	}
 	if err != nil {
-		c.first, c.Counts.unreadable = nil, err.Error()
+		c.initialState, c.Counts.unreadable = nil, err.Error()
 	}
 	return c, nil
 }
@@ -252,7 +252,7 @@ func (c *Checker) collect(wanted func(runner.Key) bool, check func() error) ([]*
 // findNew is like collect, for the differences that it has not returned before.
 func (c *Checker) findNew(check func() error) (findings []Finding, err error) {
 	defer c.original.mark()()
-	c.searches++
+	c.searchedSequences++
 	c.searching, c.original.Bounded = true, true
 	defer func() { c.searching, c.original.Bounded = false, false }()
 
@@ -267,7 +267,7 @@ func (c *Checker) findNew(check func() error) (findings []Finding, err error) {
 
 // isInGetter reports whether d is the reply of a guessed getter, before which at most latent differences have differed.
 func (p *Program) isInGetter(d *difference) bool {
-	return d.warning == 0 && len(d.earlier) == 0 && p.getterAdvice(d) != nil
+	return d.warning == 0 && len(d.earlierPaths) == 0 && p.getterAdvice(d) != nil
 }
 
 // EndsSearch reports whether a violation that c has found should end a search. That of a guessed getter does not: it
@@ -275,14 +275,14 @@ func (p *Program) isInGetter(d *difference) bool {
 func (c *Checker) EndsSearch(f *runner.Counterexample) bool { return !c.inGetter[f.Key] }
 
 func (c *Checker) report(d *difference) {
-	if f, failed := c.ofFailure(d); failed && c.accepts(f) {
+	if f, failed := c.failureFinding(d); failed && c.accepts(f) {
 		return
 	}
 	if d.endsCheck() && !c.isInGetter(d) {
 		c.violations++
 	}
-	if d.latent != nil && !c.seeksRow {
-		c.observe(d)
+	if d.latent != nil && !c.reproducesFieldDiff {
+		c.recordLatent(d)
 	}
 	if c.wanted(d.key) && !slices.ContainsFunc(c.found, func(old *difference) bool { return old.key == d.key }) {
 		c.found = append(c.found, d)
@@ -291,7 +291,7 @@ func (c *Checker) report(d *difference) {
 
 // violated reports whether the running check has found a violation, after which it need not go on.
 func (c *Checker) violated() bool {
-	return c.seeksRow && len(c.found) > 0 || slices.ContainsFunc(c.found, (*difference).endsCheck)
+	return c.reproducesFieldDiff && len(c.found) > 0 || slices.ContainsFunc(c.found, (*difference).endsCheck)
 }
 
 const (
@@ -326,7 +326,7 @@ func (c *Checker) diff(a, b *outcome, rules gostate.TwinOptions) (found gostate.
 
 	for _, f := range found.Fields {
 		if f.IsDatabase {
-			c.databases = addNames(c.databases, inField("", f.Name).Subject)
+			c.databases = addNames(c.databases, fieldFinding("", f.Name).Subject)
 		}
 	}
 	return found, err
@@ -359,16 +359,16 @@ func (c *Checker) compareVariables(a, b *outcome, rules gostate.TwinOptions) (ch
 
 // open calls read with two states, unless the module's states cannot be read.
 func (c *Checker) open(a, b gostate.Memory, read func(x, y *gostate.State) error) error {
-	if c.first == nil {
+	if c.initialState == nil {
 		return nil
 	}
 	c.compareWork += compareWork
 
-	x, err := c.first.Reopen(a)
+	x, err := c.initialState.Reopen(a)
 	if err != nil {
 		return err
 	}
-	y, err := c.first.Reopen(b)
+	y, err := c.initialState.Reopen(b)
 	if err != nil {
 		return err
 	}

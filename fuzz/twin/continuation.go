@@ -14,8 +14,8 @@ import (
 
 // This file judges the calls that follow a Restore.
 
-// goOn applies steps to the side that has saved, and then the same calls to each restored side.
-func (c *Checker) goOn(saved *run, sides []*restored, steps func(func(sequence.Step) bool)) error {
+// runContinuation applies steps to the side that has saved, and then the same calls to each restored side.
+func (c *Checker) runContinuation(saved *run, sides []*restoredSide, steps func(func(sequence.Step) bool)) error {
 	defer c.original.mark()()
 	r := saved.prefix(len(saved.calls))
 	if err := c.extend(r, afterSnapshot, steps); err != nil {
@@ -26,7 +26,7 @@ func (c *Checker) goOn(saved *run, sides []*restored, steps func(func(sequence.S
 		if c.violated() {
 			break
 		}
-		agreed, err := c.follow(r, side)
+		agreed, err := c.compareContinuation(r, side)
 		if err == nil {
 			err = c.runControl(side, agreed)
 		}
@@ -39,9 +39,9 @@ func (c *Checker) goOn(saved *run, sides []*restored, steps func(func(sequence.S
 	return nil
 }
 
-// follow applies the calls after the snapshot in r to a restored side, up to the first difference. It returns the
+// compareContinuation applies the calls after the snapshot in r to a restored side, up to the first difference. It returns the
 // calls whose replies have agreed.
-func (c *Checker) follow(r *run, side *restored) (agreed []call, _ error) {
+func (c *Checker) compareContinuation(r *run, side *restoredSide) (agreed []call, _ error) {
 	m := c.original
 	defer m.mark()()
 	if err := m.Restore(side.state); err != nil {
@@ -121,9 +121,9 @@ func (c *Checker) blocksWithoutSnapshot(r *run, save int) (_ bool, err error) {
 
 // judgeReply reports that the last call of r has another outcome on a restored side, unless it would on any replica.
 // It returns whether later calls can still be compared, and then leaves the machine in the state of o.
-func (c *Checker) judgeReply(r *run, side *restored, o *outcome, reply replyDiff) (goOn bool, err error) {
+func (c *Checker) judgeReply(r *run, side *restoredSide, o *outcome, reply replyDiff) (goOn bool, err error) {
 	last := &r.calls[len(r.calls)-1]
-	if reply.likeness == reordered && c.listing[last.export] {
+	if reply.likeness == reordered && c.listsInMapOrder[last.export] {
 		return true, nil
 	}
 	if reply.likeness == reordered && last.query {
@@ -140,17 +140,17 @@ func (c *Checker) judgeReply(r *run, side *restored, o *outcome, reply replyDiff
 	case s == different && side.zone != 0: // the trials in the original's zone judge it
 		goOn = last.query
 	case s == reordered && reply.likeness == reordered:
-		c.listing[last.export] = true
+		c.listsInMapOrder[last.export] = true
 		goOn = true
 	case s == different:
 		c.Counts.addUnstable(c.goName(last.export))
 		goOn = last.query
-	case c.accepts(c.inReply(accept.Restore, last)):
+	case c.accepts(c.replyFinding(accept.Restore, last)):
 		goOn = true
 	default:
-		goOn = !c.violateSnapshot(&difference{key: c.snapshotKey("reply"), run: r, at: len(r.calls) - 1,
+		goOn = !c.reportSnapshotViolation(&difference{key: c.snapshotKey("reply"), run: r, at: len(r.calls) - 1,
 			trial: side.trial, reply: &o.result, omitted: reply.omitted, fields: side.fields, restored: &side.outcome,
-			listing: s == reordered, suspects: side.latent, earlier: side.paths})
+			listsInMapOrder: s == reordered, suspects: side.latent, earlierPaths: side.paths})
 	}
 	return goOn, c.original.Restore(o.state)
 }
@@ -202,8 +202,8 @@ func (c *Checker) stabilityUnder(r *run, save int, sources ...hooks.Source) (s l
 				}
 
 				o := &t.outcomes[len(t.outcomes)-1]
-				sides := pair{check: v.check(), a: &last.outcome, b: o, other: t.machine}
-				found, err := c.siftWith(c.diff, sides, c.excusing(v.rules(), v.check()))
+				sides := statePair{check: v.check(), a: &last.outcome, b: o, other: t.machine}
+				found, err := c.compareAndProbeWith(c.diff, sides, c.withAcceptedFields(v.rules(), v.check()))
 				if found.Differ() {
 					s = different
 				}
@@ -224,10 +224,10 @@ func (c *Checker) stabilityUnder(r *run, save int, sources ...hooks.Source) (s l
 
 // checkProperties reports a property that is false in the current state o of a restored side, and holds after the i-th
 // call of r. It leaves the machine in the state of o.
-func (c *Checker) checkProperties(r *run, i int, side *restored, o *outcome) error {
+func (c *Checker) checkProperties(r *run, i int, side *restoredSide, o *outcome) error {
 	m := c.original
 	for _, name := range slices.Concat(c.app.Properties.Invariants, c.app.Properties.AtRest) {
-		verdict, reason, err := c.ask(name, side.zone)
+		verdict, reason, err := c.evalProperty(name, side.zone)
 		if verdict != appproperty.Fails || err != nil {
 			if err != nil {
 				return err
@@ -239,7 +239,7 @@ func (c *Checker) checkProperties(r *run, i int, side *restored, o *outcome) err
 		if err := m.Restore(r.calls[i].state); err != nil {
 			return err
 		}
-		verdict, _, err = c.ask(name, side.zone)
+		verdict, _, err = c.evalProperty(name, side.zone)
 		s := different
 		if verdict == appproperty.Holds && err == nil {
 			s, err = c.stabilityIn(r.prefix(i+1), &side.trial)
@@ -247,7 +247,7 @@ func (c *Checker) checkProperties(r *run, i int, side *restored, o *outcome) err
 		if s != different {
 			reason = c.target.Terms().Render(wording.Reason(reason))
 			c.report(&difference{key: c.snapshotKey(name), run: r.prefix(i + 1), at: i, trial: side.trial,
-				fields: side.fields, suspects: side.latent, earlier: side.paths, property: name,
+				fields: side.fields, suspects: side.latent, earlierPaths: side.paths, property: name,
 				failure: c.goName(name) + " " + reason})
 		}
 		if err := cmp.Or(err, m.Restore(o.state)); err != nil {
@@ -257,8 +257,8 @@ func (c *Checker) checkProperties(r *run, i int, side *restored, o *outcome) err
 	return nil
 }
 
-// ask evaluates a property in the original's current state. zone is as trial.zone.
-func (c *Checker) ask(property string, zone hooks.Mode) (_ appproperty.Verdict, reason string, _ error) {
+// evalProperty evaluates a property in the original's current state. zone is as trial.zone.
+func (c *Checker) evalProperty(property string, zone hooks.Mode) (_ appproperty.Verdict, reason string, _ error) {
 	q := call{export: property, arg: []byte(appproperty.Arg), query: true}
 	settings := afterSnapshot
 	settings.Serial = propertySerial

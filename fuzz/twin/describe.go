@@ -21,12 +21,12 @@ import (
 
 // counterexample returns d as a failure of its sequence. place is the line that has read the source, or "".
 func (c *Checker) counterexample(d *difference, place string) *runner.Counterexample {
-	return runner.NewCounterexample(d.key, c.subject(d), c.reason(d, place), d.run.traceUntil(d.at+1))
+	return runner.NewCounterexample(d.key, c.subjectOf(d), c.reason(d, place), d.run.traceUntil(d.at+1))
 }
 
-func (c *Checker) subject(d *difference) string {
+func (c *Checker) subjectOf(d *difference) string {
 	switch {
-	case d.failure == "Snapshot" || d.failure == changedSaver || d.trial.overlap > 0:
+	case d.failure == "Snapshot" || d.failure == snapshotMutated || d.trial.overlap > 0:
 		return c.Name + ".Snapshot"
 	case d.key.Problem == sequence.ProblemSnapshots:
 		return c.Name + ".Restore"
@@ -67,12 +67,12 @@ func (c *Checker) reason(d *difference, place string) string {
 		return dependence(d, place) + wouldDiverge
 	case d.trial.overlap > 0:
 		return overlapReason(d)
-	case d.failure == changedSaver:
-		return "changes " + listed(d.lost) + ", so replicas that take snapshots at different times would diverge"
-	case d.later != nil:
-		return fmt.Sprintf("of a snapshot into %s changes what a later Apply stores in %s", into, listed(d.lost))
+	case d.failure == snapshotMutated:
+		return "changes " + joinNames(d.lost) + ", so replicas that take snapshots at different times would diverge"
+	case d.laterChanges != nil:
+		return fmt.Sprintf("of a snapshot into %s changes what a later Apply stores in %s", into, joinNames(d.lost))
 	case d.lost != nil:
-		return fmt.Sprintf("of a snapshot into %s leaves %s different from the original", into, listed(d.lost))
+		return fmt.Sprintf("of a snapshot into %s leaves %s different from the original", into, joinNames(d.lost))
 	case d.failure == "Snapshot":
 		return "fails: " + failureText(d.reply)
 	case d.failure == "Restore":
@@ -104,7 +104,7 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 	switch {
 	case d.trial.overlap > 0:
 		c.explainOverlap(s, d)
-	case d.failure == changedSaver:
+	case d.failure == snapshotMutated:
 		s.Steps[len(s.Steps)-1].Changes = fieldLines(d.fields, "%s before, %s after Persist and Release")
 	case d.key.Problem == sequence.ProblemSnapshots:
 		err = c.explainSnapshot(s, d)
@@ -170,14 +170,14 @@ func (c *Checker) resultText(k call, result *fsm.Result) string {
 	return c.story([]call{k}).Steps[0].Result
 }
 
-// sides words a difference of two values.
-func sides(path, one, other, format string) string {
+// formatDiff words a difference of two values.
+func formatDiff(path, one, other, format string) string {
 	return display.Shortened(fmt.Sprintf("%s: "+format, path, cmp.Or(one, "absent"), cmp.Or(other, "absent")))
 }
 
 func fieldLines(changes []gostate.Change, format string) (lines []string) {
 	for _, change := range changes {
-		lines = append(lines, sides(cmp.Or(change.Path, "state"), change.Before, change.After, format))
+		lines = append(lines, formatDiff(cmp.Or(change.Path, "state"), change.Before, change.After, format))
 	}
 	return lines
 }
@@ -192,7 +192,7 @@ func (c *Checker) replyLines(d *difference, shown, format string) []string {
 		whole := func(r *fsm.Result) string { return c.printer.WholeReply(k.export, r.Reply) }
 		shown, other = excerpts(whole(&k.result), whole(d.reply))
 	}
-	return []string{sides("the reply", shown, other, format)}
+	return []string{formatDiff("the reply", shown, other, format)}
 }
 
 // excerpts returns the parts of two long texts around their first difference.
@@ -258,7 +258,7 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 	if d.trial.lag > 0 {
 		restore.Text = "Restore(…) into an instance that has applied " + stepsText(d.trial.lag)
 	}
-	if d.isKept {
+	if d.keptByLagging {
 		restore.Changes = fieldLines(d.fields, "%s after Restore into a new instance, %s in this one")
 	}
 	if d.trial.delay > 0 {
@@ -297,7 +297,7 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 			restore.Changes = append(restore.Changes, fieldLines(local, restoredFormat+" (local)")...)
 			s.Notes = append(s.Notes, c.localReplyAdvice(&d.run.calls[d.at]))
 		}
-	case d.later != nil:
+	case d.laterChanges != nil:
 		if err := c.explainLaterFields(s, d, &restore); err != nil {
 			return err
 		}

@@ -32,12 +32,12 @@ func overlapReason(d *difference) string {
 	const live = "is no point-in-time copy: Persist reads %s while Raft applies commands"
 	switch {
 	case d.warning == liveWarning:
-		return fmt.Sprintf(live+"; that is safe only if it holds a lock throughout", listed(d.lost))
+		return fmt.Sprintf(live+"; that is safe only if it holds a lock throughout", joinNames(d.lost))
 	case d.isLive:
-		return fmt.Sprintf(live+", and takes no lock, which is a data race", listed(d.lost))
+		return fmt.Sprintf(live+", and takes no lock, which is a data race", joinNames(d.lost))
 	}
 	return fmt.Sprintf("was persisted after later commands, and a replica that restores it and applies them differs in %s",
-		listed(d.lost))
+		joinNames(d.lost))
 }
 
 // explainOverlap is explainSnapshot for a difference with an overlap.
@@ -72,7 +72,7 @@ func (c *Checker) explainOverlap(s *story.Story, d *difference) {
 
 // explainLaterFields adds the fields that a call after Restore has made differ, and the likely cause.
 func (c *Checker) explainLaterFields(s *story.Story, d *difference, restore *story.Step) error {
-	s.Steps[len(s.Steps)-1].Changes = fieldLines(d.later, restoredFormat)
+	s.Steps[len(s.Steps)-1].Changes = fieldLines(d.laterChanges, restoredFormat)
 	if d.latent != nil {
 		s.Notes = append(s.Notes, "Apply reads something that Restore has not set.")
 		return nil

@@ -40,11 +40,11 @@ func (c *Checker) Violation(ctx context.Context, f *runner.Counterexample, plain
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, fresh.Close()) }()
-	return fresh.confirm(&small, func(d *difference) { d.others = others })
+	return fresh.confirm(&small, func(d *difference) { d.surveyedFields = others })
 }
 
 // confirm reproduces a failure, and describes it after amend has added to its difference.
-func (c *Checker) confirm(small *shrunk, amend func(*difference)) (*runner.Failure, error) {
+func (c *Checker) confirm(small *shrunkFailure, amend func(*difference)) (*runner.Failure, error) {
 	defer c.original.mark()()
 
 	// The saved text is what the user will replay.
@@ -53,7 +53,7 @@ func (c *Checker) confirm(small *shrunk, amend func(*difference)) (*runner.Failu
 	if err != nil {
 		return nil, err
 	}
-	d, err := c.reproduce(saved.Steps, small.Key, &lead{})
+	d, err := c.reproduce(saved.Steps, small.Key, &reproHint{})
 	if d != nil && err == nil {
 		amend(d)
 		v, err = c.describe(d)
@@ -62,7 +62,7 @@ func (c *Checker) confirm(small *shrunk, amend func(*difference)) (*runner.Failu
 		return nil, err
 	}
 
-	v.ShrunkFrom = small.from
+	v.ShrunkFrom = small.originalSize
 	v.ShrinkingCut = !small.complete && v.Steps > 1
 	v.AddNote(small.note)
 	if small.OfGivenEntries {
@@ -79,7 +79,7 @@ func (c *Checker) Warning(ctx context.Context, f *runner.Counterexample) (*runne
 	}
 
 	defer c.original.mark()()
-	d, err := c.reproduce(small.Trace.Steps(), f.Key, &lead{})
+	d, err := c.reproduce(small.Trace.Steps(), f.Key, &reproHint{})
 	if d == nil || err != nil {
 		return c.target.Describe(&small.Counterexample), err
 	}
@@ -93,27 +93,27 @@ func (c *Checker) Warning(ctx context.Context, f *runner.Counterexample) (*runne
 // Hint returns the line that a search without --fail-on prints for a violation.
 func (c *Checker) Hint(f *runner.Counterexample) (string, error) {
 	defer c.original.mark()()
-	d, err := c.reproduce(f.Trace.Steps(), f.Key, &lead{})
+	d, err := c.reproduce(f.Trace.Steps(), f.Key, &reproHint{})
 	if d == nil || err != nil {
 		return "", err
 	}
 	guilty, err := c.blame(d)
 	const format = "%s %s. Lockstep's replicas agree on that, but those of another Raft would not: see --fail-on %s."
-	return fmt.Sprintf(format, c.subject(d), dependence(d, c.place(guilty)), sequence.ProblemNondeterminism), err
+	return fmt.Sprintf(format, c.subjectOf(d), dependence(d, c.place(guilty)), sequence.ProblemNondeterminism), err
 }
 
-// shrunk is a failure after shrinking.
-type shrunk struct {
+// shrunkFailure is a failure after shrinking.
+type shrunkFailure struct {
 	runner.Counterexample
-	// from is its size before.
-	from     int
-	complete bool
+	// originalSize is its size before.
+	originalSize int
+	complete     bool
 	// note is that of shrink.PreferJSON.
 	note string
 }
 
 // shrink returns a simpler failure with the key of f.
-func (c *Checker) shrink(ctx context.Context, f *runner.Counterexample, work uint64) (small shrunk, err error) {
+func (c *Checker) shrink(ctx context.Context, f *runner.Counterexample, work uint64) (small shrunkFailure, err error) {
 	r, err := c.target.NewRunner(fsm.Config{Engine: c.engine})
 	if err != nil {
 		return small, err
@@ -126,7 +126,7 @@ func (c *Checker) shrink(ctx context.Context, f *runner.Counterexample, work uin
 	for _, s := range steps {
 		ended.Trace = ended.Trace.Then(s)
 	}
-	l := leadOf(c.known[f.Key], steps)
+	l := reproHintOf(c.known[f.Key], steps)
 
 	// The shrinker applies each candidate to r, and the rest at its end runs the twins.
 	compare := func(t *sequence.Trace) (f2 *runner.Counterexample, work uint64, err error) {
@@ -150,33 +150,33 @@ func (c *Checker) shrink(ctx context.Context, f *runner.Counterexample, work uin
 
 	small.Counterexample = *best
 	small.Trace = best.Trace.Before
-	small.from = f.Trace.Size()
+	small.originalSize = f.Trace.Size()
 	small.complete = complete
 	return small, nil
 }
 
-// lead is what an earlier reproduction of a difference has shown, so that the next need not try everything.
-type lead struct {
+// reproHint is what an earlier reproduction of a difference has shown, so that the next need not try everything.
+type reproHint struct {
 	found  bool
 	source hooks.Source
 	trial  trial
 	// These have the labels of the calls before Snapshot, before its bytes are written, and before Restore.
-	begun, saved, lagged []int
+	beforeSnapshot, beforePersist, beforeRestore []int
 }
 
-// leadOf returns the lead for the steps of a Finding, which the trial t has shown.
-func leadOf(t *trial, steps []sequence.Step) lead {
+// reproHintOf returns the lead for the steps of a Finding, which the trial t has shown.
+func reproHintOf(t *trial, steps []sequence.Step) reproHint {
 	var labels []int
 	for _, s := range steps {
 		if s.Action == sequence.Call {
 			labels = append(labels, s.Label)
 		}
 	}
-	return lead{found: true, trial: *t, begun: labels[:t.begin()], saved: labels[:t.save], lagged: labels[:t.lag]}
+	return reproHint{found: true, trial: *t, beforeSnapshot: labels[:t.begin()], beforePersist: labels[:t.save], beforeRestore: labels[:t.lag]}
 }
 
 // reproduce returns the difference with the key k that steps show, or nil. It tries only what l says, and updates l.
-func (c *Checker) reproduce(steps []sequence.Step, k runner.Key, l *lead) (*difference, error) {
+func (c *Checker) reproduce(steps []sequence.Step, k runner.Key, l *reproHint) (*difference, error) {
 	r, err := c.record(c.ownSteps(steps))
 	if err != nil {
 		return nil, err
@@ -191,19 +191,19 @@ func (c *Checker) reproduce(steps []sequence.Step, k runner.Key, l *lead) (*diff
 		}
 
 		t := l.trial
-		t.save = r.countUntil(l.saved)
+		t.save = r.countUntil(l.beforePersist)
 		if t.overlap > 0 {
-			return c.tryOverlap(r, t.save, t.save-r.countUntil(l.begun))
+			return c.tryOverlap(r, t.save, t.save-r.countUntil(l.beforeSnapshot))
 		}
-		return c.try(r, t, slices.Compact([]int{0, min(r.countUntil(l.lagged), t.save)}))
+		return c.runTrial(r, t, slices.Compact([]int{0, min(r.countUntil(l.beforeRestore), t.save)}))
 	})
 	if len(found) == 0 {
 		return nil, err
 	}
 
 	d := found[0]
-	*l = lead{found: true, source: d.variation.source, trial: d.trial, saved: d.run.labels(d.trial.save),
-		begun: d.run.labels(d.trial.begin()), lagged: d.run.labels(d.trial.lag)}
+	*l = reproHint{found: true, source: d.variation.source, trial: d.trial, beforePersist: d.run.labels(d.trial.save),
+		beforeSnapshot: d.run.labels(d.trial.begin()), beforeRestore: d.run.labels(d.trial.lag)}
 	return d, err
 }
 

@@ -16,8 +16,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// observation is the shortest example of a latent difference in one check and shape, which no directive accepts.
-type observation struct {
+// latentExample is the shortest example of a latent difference in one check and shape, which no directive accepts.
+type latentExample struct {
 	gostate.Latent
 	example *runner.Counterexample
 	trial   trial
@@ -30,9 +30,9 @@ type observation struct {
 	rank int
 }
 
-// row is a field that differs with no consequence found. It has one for each problem, which Result.Arrange joins.
-type row struct {
-	*observation
+// fieldDiff is a field that differs with no consequence found. It has one for each problem, which Result.Arrange joins.
+type fieldDiff struct {
+	*latentExample
 	lines     []accept.Finding
 	suspected bool
 	// paths is from Checker.latentPaths. Only the first row of a field has it.
@@ -41,15 +41,15 @@ type row struct {
 	sameCause []string
 }
 
-// observe records the latent difference of d, unless it is accepted.
-func (c *Checker) observe(d *difference) {
+// recordLatent records the latent difference of d, unless it is accepted.
+func (c *Checker) recordLatent(d *difference) {
 	trace := d.run.traceUntil(d.at + 1)
 	if c.known[d.key] == nil {
 		c.known[d.key] = new(d.trial)
-		c.unsaved = append(c.unsaved, trace)
+		c.pendingLatentTraces = append(c.pendingLatentTraces, trace)
 	}
 
-	old := c.observed[d.key]
+	old := c.latentExamples[d.key]
 	if old != nil && old.example.Trace.Size() <= trace.Size() {
 		return
 	}
@@ -60,12 +60,12 @@ func (c *Checker) observe(d *difference) {
 
 	unnamed := *d
 	unnamed.lost = []string{}
-	o := &observation{Latent: *d.latent, example: c.counterexample(d, ""), trial: d.trial, names: names,
+	o := &latentExample{Latent: *d.latent, example: c.counterexample(d, ""), trial: d.trial, names: names,
 		line:  accept.Finding{Check: d.check(), Subject: d.latent.Subject, Shapes: d.latent.Shape},
 		cause: c.reason(&unnamed, ""), rank: d.rank()}
-	c.observed[d.key] = o
+	c.latentExamples[d.key] = o
 	if old == nil && c.FoundRow != nil {
-		c.FoundRow(asRow(c.target.Describe(o.example), &row{observation: o, lines: []accept.Finding{o.line}}))
+		c.FoundRow(asFieldDiff(c.target.Describe(o.example), &fieldDiff{latentExample: o, lines: []accept.Finding{o.line}}))
 	}
 }
 
@@ -78,7 +78,7 @@ func (d *difference) rank() int {
 		return 1
 	case d.trial.overlap > 0:
 		return 4
-	case d.shapeless:
+	case d.followsEarlierDiff:
 		return 3
 	}
 	return 2
@@ -89,17 +89,17 @@ func (c *Checker) LearnRows(other *Checker) {
 	for subject, paths := range other.latentPaths {
 		c.latentPaths[subject] = addNames(c.latentPaths[subject], paths...)
 	}
-	for key, o := range other.observed {
-		if old := c.observed[key]; old == nil || o.example.Trace.Size() < old.example.Trace.Size() {
-			c.observed[key] = o
+	for key, o := range other.latentExamples {
+		if old := c.latentExamples[key]; old == nil || o.example.Trace.Size() < old.example.Trace.Size() {
+			c.latentExamples[key] = o
 		}
 	}
 }
 
-// rowsWithout returns the rows of the observations that the given lines do not cover.
-func (c *Checker) rowsWithout(lines []accept.Finding) (rows []*row) {
+// uncoveredFieldDiffs returns the rows of the observations that the given lines do not cover.
+func (c *Checker) uncoveredFieldDiffs(lines []accept.Finding) (rows []*fieldDiff) {
 	byName := func(a, b accept.Finding) int { return cmp.Compare(a.String(), b.String()) }
-	sorted := slices.SortedFunc(maps.Values(c.observed), func(a, b *observation) int {
+	sorted := slices.SortedFunc(maps.Values(c.latentExamples), func(a, b *latentExample) int {
 		return cmp.Or(cmp.Compare(a.Subject, b.Subject), a.rank-b.rank, cmp.Compare(a.Shape, b.Shape),
 			slices.CompareFunc(a.names, b.names, byName))
 	})
@@ -109,9 +109,9 @@ func (c *Checker) rowsWithout(lines []accept.Finding) (rows []*row) {
 			continue
 		}
 		if len(rows) == 0 || rows[len(rows)-1].Subject != o.Subject {
-			rows = append(rows, &row{observation: o, paths: c.latentPaths[o.Subject]})
+			rows = append(rows, &fieldDiff{latentExample: o, paths: c.latentPaths[o.Subject]})
 		} else if rows[len(rows)-1].example.Problem != o.example.Problem {
-			rows = append(rows, &row{observation: o})
+			rows = append(rows, &fieldDiff{latentExample: o})
 		}
 		last := rows[len(rows)-1]
 		last.lines = accept.Union(last.lines, o.line)
@@ -120,9 +120,9 @@ func (c *Checker) rowsWithout(lines []accept.Finding) (rows []*row) {
 	return rows
 }
 
-// rowsBeside returns the rows to report with the violations. If only one field has differed before a violation, that
+// resolveFieldDiffs returns the rows to report with the violations. If only one field has differed before a violation, that
 // violation takes over the field's line for its own check.
-func (c *Checker) rowsBeside(violations []*runner.Failure) []*row {
+func (c *Checker) resolveFieldDiffs(violations []*runner.Failure) []*fieldDiff {
 	violations = slices.DeleteFunc(slices.Clone(violations), func(v *runner.Failure) bool { return v.Canister != c.Name })
 	var lines []accept.Finding
 	for _, v := range violations {
@@ -130,7 +130,7 @@ func (c *Checker) rowsBeside(violations []*runner.Failure) []*row {
 	}
 
 	var ofRows []accept.Finding
-	for _, r := range c.rowsWithout(lines) {
+	for _, r := range c.uncoveredFieldDiffs(lines) {
 		ofRows = append(ofRows, r.lines...)
 	}
 
@@ -154,7 +154,7 @@ func (c *Checker) rowsBeside(violations []*runner.Failure) []*row {
 		}
 	}
 
-	rows := c.rowsWithout(lines)
+	rows := c.uncoveredFieldDiffs(lines)
 	byCause := map[string][]string{}
 	for _, r := range rows {
 		byCause[r.cause] = addNames(byCause[r.cause], topField(r.Field))
@@ -166,17 +166,17 @@ func (c *Checker) rowsBeside(violations []*runner.Failure) []*row {
 	return rows
 }
 
-// Row is the failure for a field that differs with no consequence found, and its example before shrinking.
-type Row struct {
+// FieldDiff is the failure for a field that differs with no consequence found, and its example before shrinking.
+type FieldDiff struct {
 	*runner.Failure
 	Origin *runner.Counterexample
 }
 
 // Rows is like Violation for the latent differences that c has seen. It also completes the findings of the violations.
 // All rows together get at most the work of one violation.
-func (c *Checker) Rows(ctx context.Context, violations []*runner.Failure, plain *canister.Engine) (list []Row,
+func (c *Checker) Rows(ctx context.Context, violations []*runner.Failure, plain *canister.Engine) (list []FieldDiff,
 	err error) {
-	rows := c.rowsBeside(violations)
+	rows := c.resolveFieldDiffs(violations)
 	if len(rows) == 0 {
 		return nil, nil
 	}
@@ -186,8 +186,8 @@ func (c *Checker) Rows(ctx context.Context, violations []*runner.Failure, plain 
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, fresh.Close()) }()
-	c.seeksRow, fresh.seeksRow = true, true
-	defer func() { c.seeksRow = false }()
+	c.reproducesFieldDiff, fresh.reproducesFieldDiff = true, true
+	defer func() { c.reproducesFieldDiff = false }()
 
 	for _, r := range rows {
 		c.known[r.example.Key] = &r.trial
@@ -199,36 +199,36 @@ func (c *Checker) Rows(ctx context.Context, violations []*runner.Failure, plain 
 		if err != nil {
 			return nil, err
 		}
-		list = append(list, Row{Failure: asRow(v, r), Origin: r.example})
+		list = append(list, FieldDiff{Failure: asFieldDiff(v, r), Origin: r.example})
 	}
 	return list, nil
 }
 
-// replayRows is Rows for the replays of one sequence. It then forgets them, so that the next is judged by itself.
-func (c *Checker) replayRows(violations []*runner.Failure) (list []*runner.Failure, _ error) {
-	c.seeksRow = true
-	defer func() { c.seeksRow = false }()
-	defer clear(c.observed)
+// replayFieldDiffs is Rows for the replays of one sequence. It then forgets them, so that the next is judged by itself.
+func (c *Checker) replayFieldDiffs(violations []*runner.Failure) (list []*runner.Failure, _ error) {
+	c.reproducesFieldDiff = true
+	defer func() { c.reproducesFieldDiff = false }()
+	defer clear(c.latentExamples)
 	defer clear(c.latentPaths)
 
-	for _, r := range c.rowsBeside(violations) {
-		v, err := c.confirm(&shrunk{Counterexample: *r.example, complete: true}, r.adopt)
+	for _, r := range c.resolveFieldDiffs(violations) {
+		v, err := c.confirm(&shrunkFailure{Counterexample: *r.example, complete: true}, r.adopt)
 		if err != nil {
 			return nil, err
 		}
-		list = append(list, asRow(v, r))
+		list = append(list, asFieldDiff(v, r))
 	}
 	return list, nil
 }
 
 // adopt makes d the example of r.
-func (r *row) adopt(d *difference) {
+func (r *fieldDiff) adopt(d *difference) {
 	r.Latent = *d.latent
 	d.lost = r.sameCause
 }
 
-// asRow makes v the failure of r, and returns it.
-func asRow(v *runner.Failure, r *row) *runner.Failure {
+// asFieldDiff makes v the failure of r, and returns it.
+func asFieldDiff(v *runner.Failure, r *fieldDiff) *runner.Failure {
 	v.Name = strings.TrimSuffix(v.Name, string(v.Problem)) + "field"
 	v.Findings = r.lines
 	v.Field = &runner.Field{Name: r.Subject, Path: display.OneLine(cmp.Or(r.Path, "state")), Suspected: r.suspected,

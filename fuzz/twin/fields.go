@@ -11,17 +11,17 @@ import (
 // The Apply of a raft.FSM often returns nothing, and its readers use the fields directly. So for such a program a field
 // that differs after Restore fails by itself: as a violation if snapshots carry the difference, and otherwise as a row.
 
-// checkSaver reports a snapshot that has changed the machine's fields, unless that is known. Replicas take their
+// checkSnapshotMutation reports a snapshot that has changed the machine's fields, unless that is known. Replicas take their
 // snapshots at different indexes.
-func (c *Checker) checkSaver(saved *run, t trial) (reported bool, _ error) {
+func (c *Checker) checkSnapshotMutation(saved *run, t trial) (reported bool, _ error) {
 	before, after := saved.before(t.save), &saved.calls[t.save].outcome
-	rules := c.excusing(gostate.TwinOptions{}, accept.Snapshot)
-	found, err := c.siftWith(c.diff, pair{check: accept.Snapshot, a: before, b: after, other: c.original}, rules)
+	rules := c.withAcceptedFields(gostate.TwinOptions{}, accept.Snapshot)
+	found, err := c.compareAndProbeWith(c.diff, statePair{check: accept.Snapshot, a: before, b: after, other: c.original}, rules)
 	if err != nil {
 		return false, err
 	}
 
-	d := difference{run: saved, at: t.save, trial: t, failure: changedSaver}
+	d := difference{run: saved, at: t.save, trial: t, failure: snapshotMutated}
 	c.reportLatent(d, found.Latent)
 
 	d.fields = found.List
@@ -40,17 +40,17 @@ func (c *Checker) reportLatent(d difference, latent []gostate.Latent) {
 	}
 }
 
-// changedSaver is the difference.failure of checkSaver.
-const changedSaver = "Snapshot changes the machine"
+// snapshotMutated is the difference.failure of checkSaver.
+const snapshotMutated = "Snapshot changes the machine"
 
 // checkRestored reports the differences of side from the one that has saved, and returns whether they end the trial.
-func (c *Checker) checkRestored(saved *run, side *restored) (lost bool, _ error) {
+func (c *Checker) checkRestored(saved *run, side *restoredSide) (lost bool, _ error) {
 	if err := c.checkRestoredLatent(saved, side); err != nil {
 		return false, err
 	}
 	d := &difference{run: saved, at: side.save, trial: side.trial, fields: side.withoutLatent(), paths: side.paths,
 		lost: side.lostFields}
-	if len(side.paths) > 0 && c.violateSnapshot(d) {
+	if len(side.paths) > 0 && c.reportSnapshotViolation(d) {
 		return true, nil
 	}
 
@@ -65,28 +65,28 @@ func (c *Checker) checkRestored(saved *run, side *restored) (lost bool, _ error)
 
 // checkRestoredLatent reports the latent differences of side. One that lags is compared with the new instance: a cache may be
 // lost, but that does not excuse a stale one.
-func (c *Checker) checkRestoredLatent(saved *run, side *restored) error {
+func (c *Checker) checkRestoredLatent(saved *run, side *restoredSide) error {
 	d := difference{run: saved, at: side.save, trial: side.trial}
 	if side.fresh == nil || len(side.latent)+len(side.fresh.latent) == 0 {
 		c.reportLatent(d, side.latent)
 		return nil
 	}
 
-	rules := c.excusing(side.rules(), accept.Restore)
+	rules := c.withAcceptedFields(side.rules(), accept.Restore)
 	rules.IsLatent = func(field string) bool {
 		return !slices.ContainsFunc(side.paths, func(path string) bool { return isWithin(field, path) })
 	}
 	found, err := c.diff(&side.fresh.outcome, &side.outcome, rules)
-	d.isKept = true
+	d.keptByLagging = true
 	c.reportLatent(d, found.Latent)
 	return err
 }
 
 // checkLaterFields compares the fields after the i-th call of r with o, the outcome on a restored side. A call may have
 // read a latent difference, or something that is not compared, such as a field that is wrongly local.
-func (c *Checker) checkLaterFields(r *run, i int, side *restored, o *outcome) error {
-	rules := c.excusing(side.rules(), side.laterChecks()...)
-	found, err := c.sift(pair{check: afterCalls, a: &r.calls[i].outcome, b: o, other: c.original}, rules)
+func (c *Checker) checkLaterFields(r *run, i int, side *restoredSide, o *outcome) error {
+	rules := c.withAcceptedFields(side.rules(), side.laterChecks()...)
+	found, err := c.compareAndProbe(statePair{check: afterCalls, a: &r.calls[i].outcome, b: o, other: c.original}, rules)
 	if err != nil {
 		return err
 	}
@@ -104,11 +104,11 @@ func (c *Checker) checkLaterFields(r *run, i int, side *restored, o *outcome) er
 		c.report(d)
 	}
 	if found.Differ() {
-		d.later = found.List
+		d.laterChanges = found.List
 		d.paths = fieldNames(&found, nil)
 		d.lost = topFields(&found)
-		d.suspects, d.earlier = side.latent, side.paths
-		c.violateSnapshot(&d)
+		d.suspects, d.earlierPaths = side.latent, side.paths
+		c.reportSnapshotViolation(&d)
 	}
 	return nil
 }
@@ -117,8 +117,8 @@ func (c *Checker) checkLaterFields(r *run, i int, side *restored, o *outcome) er
 const afterCalls = accept.Restore + " and calls"
 
 // laterLatent returns the wanted differences for the latent differences that calls have added to those of side.
-func (c *Checker) laterLatent(d difference, side *restored, latent []gostate.Latent) []*difference {
-	d.shapeless = side.excused || len(side.latent)+len(side.paths) > 0
+func (c *Checker) laterLatent(d difference, side *restoredSide, latent []gostate.Latent) []*difference {
+	d.followsEarlierDiff = side.hasExcusedDiff || len(side.latent)+len(side.paths) > 0
 	return slices.DeleteFunc(c.latentDifferences(sequence.ProblemSnapshots, d, latent), func(d *difference) bool {
 		// A line for an order or an empty collection must not hide a later loss.
 		isCause := func(l gostate.Latent) bool { return l.Shape&accept.Wide != 0 && isWithin(d.latent.Field, l.Field) }

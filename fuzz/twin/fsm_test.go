@@ -31,7 +31,7 @@ func replayWithRows(t *testing.T, c *Checker, calls string, problem sequence.Pro
 	if must(t, err); v != nil {
 		found = append(found, v)
 	}
-	rows, err := c.replayRows(found)
+	rows, err := c.replayFieldDiffs(found)
 	must(t, err)
 	return append(found, rows...)
 }
@@ -101,7 +101,7 @@ func TestAppendedAtIsEqualOnTwins(t *testing.T) {
 	if text := replayMachine(t, c, calls, sequence.ProblemNondeterminism); text != "" {
 		t.Fatal(text)
 	}
-	wantAll(t, programVerdict{Program: c.Program, Counts: &c.Counts}.agreed(), "1 read the clock")
+	wantAll(t, programVerdict{Program: c.Program, Counts: &c.Counts}.twinsSentence(), "1 read the clock")
 }
 
 func TestSearchShrinksAnOverlap(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 // A directive with shapes only removes that row. The checks do the same work with it as without, so it hides no
 // consequence, and a search takes the same course after the paste.
 
-// pair is two states that a check expects to be equal. a is one of the original, and b one of other.
-type pair struct {
+// statePair is two states that a check expects to be equal. a is one of the original, and b one of other.
+type statePair struct {
 	check accept.Check
 	a, b  *outcome
 	other *machine
@@ -25,19 +25,19 @@ type pair struct {
 
 func anyField(string) bool { return true }
 
-// sift is like compare, but sets the latent differences of a raft.FSM apart. rules.IsLatent may restrict those.
-func (c *Checker) sift(p pair, rules gostate.TwinOptions) (gostate.TwinChanges, error) {
-	return c.siftWith(c.compare, p, rules)
+// compareAndProbe is like compare, but sets the latent differences of a raft.FSM apart. rules.IsLatent may restrict those.
+func (c *Checker) compareAndProbe(p statePair, rules gostate.TwinOptions) (gostate.TwinChanges, error) {
+	return c.compareAndProbeWith(c.compare, p, rules)
 }
 
-// siftWith is sift with c.compare or c.diff.
-func (c *Checker) siftWith(compare func(a, b *outcome, rules gostate.TwinOptions) (gostate.TwinChanges, error), p pair,
+// compareAndProbeWith is sift with c.compare or c.diff.
+func (c *Checker) compareAndProbeWith(compare func(a, b *outcome, rules gostate.TwinOptions) (gostate.TwinChanges, error), p statePair,
 	rules gostate.TwinOptions) (gostate.TwinChanges, error) {
 	if c.isFSM && !c.glancing && rules.IsLatent == nil {
 		rules.IsLatent = anyField
 	}
 	found, err := compare(p.a, p.b, rules)
-	if err != nil || !c.probesLatent(p.check, found.Latent) {
+	if err != nil || !c.shouldProbeLatent(p.check, found.Latent) {
 		return found, err
 	}
 
@@ -70,20 +70,20 @@ func (c *Checker) siftWith(compare func(a, b *outcome, rules gostate.TwinOptions
 		return found, err
 	}
 
-	c.carried = addNames(c.carried, shown...)
+	c.carriedFields = addNames(c.carriedFields, shown...)
 	mayBeLatent := rules.IsLatent
 	rules.IsLatent = func(field string) bool { return mayBeLatent(field) && !isCarried(field) }
 	return c.diff(p.a, p.b, rules)
 }
 
-// probesLatent reports whether latent differences get a probe. In a replay they all do, as do those that one has shown before.
-func (c *Checker) probesLatent(check accept.Check, latent []gostate.Latent) (due bool) {
+// shouldProbeLatent reports whether latent differences get a probe. In a replay they all do, as do those that one has shown before.
+func (c *Checker) shouldProbeLatent(check accept.Check, latent []gostate.Latent) (due bool) {
 	isReplay := !c.searching && c.RecordedLogs == 0
 	for _, l := range latent {
-		always := isReplay || slices.Contains(c.carried, l.Field)
+		always := isReplay || slices.Contains(c.carriedFields, l.Field)
 		due = always || c.isProbeDue(fmt.Sprint(check, l.Shape, l.Field)) || due
 	}
-	return due && !c.seeksRow
+	return due && !c.reproducesFieldDiff
 }
 
 // isWithin reports whether a field is outer, or a part of it. Both are as gostate.Change.Field.
@@ -92,7 +92,7 @@ func isWithin(field, outer string) bool {
 	return ok && (outer == "" || rest == "" || rest[0] == '.' || rest[0] == '[')
 }
 
-func withoutKeys(field string) string { return inField("", field).Subject }
+func withoutKeys(field string) string { return fieldFinding("", field).Subject }
 
 func latentNames(latent []gostate.Latent) (names []string) {
 	for _, l := range latent {
@@ -113,15 +113,15 @@ func (c *Checker) latentDifferences(problem sequence.Problem, d difference, late
 	for _, l := range latent {
 		c.latentPaths[l.Subject] = addNames(c.latentPaths[l.Subject], withoutKeys(l.Field))
 		switch {
-		case d.shapeless && l.Shape == l.Wider:
+		case d.followsEarlierDiff && l.Shape == l.Wider:
 			l.Shape, l.Wider = accept.Changed, accept.Wide
-		case d.shapeless:
+		case d.followsEarlierDiff:
 			l.Wider = accept.Wide
 		case problem == sequence.ProblemNondeterminism && l.Shape != accept.Order:
 			l.Shape, l.Wider = accept.Changed, accept.Changed
-		case d.isKept && l.Shape == l.Wider:
+		case d.keptByLagging && l.Shape == l.Wider:
 			l.Shape, l.Wider = accept.Kept, accept.Kept
-		case d.isKept:
+		case d.keptByLagging:
 			l.Wider = accept.Kept
 		}
 
@@ -130,7 +130,7 @@ func (c *Checker) latentDifferences(problem sequence.Problem, d difference, late
 		d.lost = []string{topField(l.Field)}
 		d.fields = []gostate.Change{l.Change}
 		if d.restored != nil {
-			d.fields, d.later = nil, d.fields
+			d.fields, d.laterChanges = nil, d.fields
 		}
 
 		d.key.Problem = problem // the names depend on it
@@ -141,7 +141,7 @@ func (c *Checker) latentDifferences(problem sequence.Problem, d difference, late
 }
 
 // isLater reports whether calls lie between a Restore and the latent difference of d.
-func (d *difference) isLater() bool { return d.later != nil || d.trial.overlap > 0 }
+func (d *difference) isLater() bool { return d.laterChanges != nil || d.trial.overlap > 0 }
 
 // latentFindings returns all names of the latent difference of d. A directive that covers any of them accepts it.
 func (d *difference) latentFindings() []accept.Finding {
@@ -151,11 +151,11 @@ func (d *difference) latentFindings() []accept.Finding {
 	}
 
 	// A field that differs without any cause does so in all checks.
-	names := []accept.Finding{in(d.check(), l.Shape|l.Wider), inField(d.check(), l.Field),
+	names := []accept.Finding{in(d.check(), l.Shape|l.Wider), fieldFinding(d.check(), l.Field),
 		in(accept.Repetition, accept.Changed), in(accept.LateWrite, accept.Changed)}
 	for _, check := range d.trial.laterChecks() {
 		if d.isLater() && check != d.check() {
-			names = append(names, in(check, l.Shape|accept.Changed|l.Wider), inField(check, l.Field))
+			names = append(names, in(check, l.Shape|accept.Changed|l.Wider), fieldFinding(check, l.Field))
 		}
 	}
 	return names

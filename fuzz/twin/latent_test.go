@@ -87,7 +87,7 @@ func TestRareFieldGetsAllItsShapes(t *testing.T) {
 	_, err := c.Nondeterminism(traceOf(t, c, entries("Ca")))
 	must(t, err)
 	searchSnapshots(t, c, entries("+a"), entries("+a"))
-	wantAll(t, fmt.Sprint(c.rowsWithout(nil)[1].lines), "Restore: lost,kept machine.cache")
+	wantAll(t, fmt.Sprint(c.uncoveredFieldDiffs(nil)[1].lines), "Restore: lost,kept machine.cache")
 }
 
 func TestWhatALineCovers(t *testing.T) {
@@ -146,7 +146,7 @@ func TestEmptyCollectionHidesNoLaterLoss(t *testing.T) {
 	c := acceptingChecker(t, "", []accept.Finding{line})
 	r, err := c.record(traceOf(t, c, entries("Ga ga")).Steps())
 	must(t, err)
-	_, err = c.findNew(func() error { return c.try(r, trial{save: 1}, []int{0}) })
+	_, err = c.findNew(func() error { return c.runTrial(r, trial{save: 1}, []int{0}) })
 	must(t, err)
 	wantAll(t, rowsText(t, c), "[Restore: changed machine.groups]")
 }

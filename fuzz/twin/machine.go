@@ -60,7 +60,7 @@ const installWork = 10_000_000
 func (p *Program) install(engine *canister.Engine, s hooks.Settings) (*machine, error) {
 	m := &machine{name: p.Name}
 	s.Mode |= hooks.Trace
-	r, err := p.target.NewRunnerWith(fsm.Config{Engine: engine, CanisterLog: m.logged}, []string{p.Name}, Variable(s))
+	r, err := p.target.NewRunnerWith(fsm.Config{Engine: engine, CanisterLog: m.handleLogLine}, []string{p.Name}, Variable(s))
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (p *Program) install(engine *canister.Engine, s hooks.Settings) (*machine, 
 	})
 	m.pending = outcome{}
 	for _, r := range sites {
-		m.note(r)
+		m.recordRead(r)
 	}
 	m.initial = m.outcome(fsm.Result{})
 	return m, nil
@@ -88,13 +88,13 @@ func Variable(s hooks.Settings) fsm.Variable {
 	return fsm.Variable{Name: hooks.Variable, Value: hex.EncodeToString(s.Encode())}
 }
 
-func (m *machine) logged(_ fsm.CanisterID, line string) {
+func (m *machine) handleLogLine(_ fsm.CanisterID, line string) {
 	if r, ok := hooks.ParseRead(line); ok {
-		m.note(r)
+		m.recordRead(r)
 	}
 }
 
-func (m *machine) note(r hooks.Read) {
+func (m *machine) recordRead(r hooks.Read) {
 	m.pending.reads[r.Source] = max(m.pending.reads[r.Source], r.Size+1)
 	if len(r.Stack) > 0 {
 		m.pending.sites = append(m.pending.sites, r)

@@ -43,7 +43,7 @@ const wholeEvery = 5
 func (c *Checker) checkSources(r *run, only hooks.Source) error {
 	// What is new in a search's sequence is its end. Only every few times do twins differ from its beginning.
 	initial := r.initial.reads
-	whole := len(r.calls) <= Window || c.searches%wholeEvery == 1 && (!c.Deep || len(r.calls) <= usualSteps)
+	whole := len(r.calls) <= Window || c.searchedSequences%wholeEvery == 1 && (!c.Deep || len(r.calls) <= usualSteps)
 	if c.searching && !whole {
 		r.window, initial = len(r.calls)-Window, reads{}
 	}
@@ -228,7 +228,7 @@ func (j *judge) judge() error {
 			reply = replyDiff{}
 		}
 		differs := reply.private || reply.likeness != equal
-		if differs && j.app.Accepted.Accepts(j.inReply(t.check(), original)) {
+		if differs && j.app.Accepted.Accepts(j.replyFinding(t.check(), original)) {
 			reply = replyDiff{}
 		}
 		if reply.private && reply.likeness == equal {
@@ -242,7 +242,7 @@ func (j *judge) judge() error {
 		affordable := !j.searching || 2*(t.Work-compared) >= j.lastCompareWork
 		if reply.likeness != equal || read && !original.query && affordable || i == len(calls)-1 {
 			compared = t.Work
-			if violated, err := j.catchUp(reply); violated || err != nil {
+			if violated, err := j.compareLatest(reply); violated || err != nil {
 				return err
 			}
 		}
@@ -250,9 +250,9 @@ func (j *judge) judge() error {
 	return j.compareVariables()
 }
 
-// catchUp compares the fields after the twin's latest call, whose reply may differ. It reports the first call since the
+// compareLatest compares the fields after the twin's latest call, whose reply may differ. It reports the first call since the
 // last comparison that shows a violation.
-func (j *judge) catchUp(reply replyDiff) (violated bool, err error) {
+func (j *judge) compareLatest(reply replyDiff) (violated bool, err error) {
 	t := j.twin
 	last := len(t.outcomes) - 1
 	found, err := j.compareData(t.first+last, &t.run.calls[t.first+last].outcome, &t.outcomes[last])
@@ -274,7 +274,7 @@ func (j *judge) catchUp(reply replyDiff) (violated bool, err error) {
 	case reply.likeness != equal:
 		d.omitted = reply.omitted
 		d.reply = &t.outcomes[last].result
-		d.suspects, d.earlier = found.Latent, d.paths
+		d.suspects, d.earlierPaths = found.Latent, d.paths
 		d.fields = append(d.fields, latentChanges(found.Latent)...)
 	case found.LayoutOnly:
 		j.warn(d, layoutWarning)
@@ -282,7 +282,7 @@ func (j *judge) catchUp(reply replyDiff) (violated bool, err error) {
 	case !fieldsDiffer:
 		return false, nil
 	}
-	return j.violate(d), nil
+	return j.reportViolation(d), nil
 }
 
 // compareFields reports a difference between the states after the call with the index at.
@@ -295,13 +295,13 @@ func (j *judge) compareFields(at int, original, other *outcome) (violated bool, 
 		j.warn(j.difference(at, found), layoutWarning)
 		return false, nil
 	}
-	return j.violate(j.difference(at, found)), nil
+	return j.reportViolation(j.difference(at, found)), nil
 }
 
 // compareData compares the states after the call with the index at. It reports the latent differences.
 func (j *judge) compareData(at int, original, other *outcome) (gostate.TwinChanges, error) {
-	rules := j.excusing(j.twin.rules(), j.twin.check())
-	found, err := j.sift(pair{check: j.twin.check(), a: original, b: other, other: j.twin.machine}, rules)
+	rules := j.withAcceptedFields(j.twin.rules(), j.twin.check())
+	found, err := j.compareAndProbe(statePair{check: j.twin.check(), a: original, b: other, other: j.twin.machine}, rules)
 
 	d := j.difference(at, gostate.TwinChanges{})
 	for _, d := range j.latentDifferences(sequence.ProblemNondeterminism, *d, found.Latent) {

@@ -105,10 +105,10 @@ func (o *orderTrial) checkSnapshots(ctx context.Context, p *Program, s *sequence
 
 	v, err := c.replay(s.Steps, sequence.ProblemSnapshots)
 	if v != nil {
-		c.rowsBeside([]*runner.Failure{v}) // it completes the findings
+		c.resolveFieldDiffs([]*runner.Failure{v}) // it completes the findings
 	} else if err == nil {
 		var rows []*runner.Failure
-		rows, err = c.replayRows(nil)
+		rows, err = c.replayFieldDiffs(nil)
 		v = cmp.Or(rows...)
 	}
 	if err := errors.Join(err, ctx.Err(), c.Close()); v != nil || err != nil {

@@ -42,7 +42,7 @@ func (c *Checker) tryOverlap(r *run, save, overlap int) error {
 		return err
 	}
 	rest := r.traceUntil(save).Since(r.traceUntil(plain.save).Len())
-	if err := c.goOn(saved, []*restored{prompt}, slices.Values(rest)); err != nil || c.violations > known {
+	if err := c.runContinuation(saved, []*restoredSide{prompt}, slices.Values(rest)); err != nil || c.violations > known {
 		return err
 	}
 
@@ -104,7 +104,7 @@ func (c *Checker) applyOverlap(r *run, t trial) (o outcome, err error) {
 
 // judgeOverlap applies the calls between Snapshot and Persist to the side late, and compares its fields. prompt has
 // restored the same snapshot, persisted at once.
-func (c *Checker) judgeOverlap(saved *run, late, prompt *restored) error {
+func (c *Checker) judgeOverlap(saved *run, late, prompt *restoredSide) error {
 	d := &difference{key: c.snapshotKey("overlap"), run: saved, at: late.save, trial: late.trial}
 	o, err := c.applyOverlap(saved, late.trial)
 	if err != nil {
@@ -117,18 +117,18 @@ func (c *Checker) judgeOverlap(saved *run, late, prompt *restored) error {
 	}
 
 	c.Counts.overlaps++
-	sides := pair{check: accept.Persist, a: &saved.calls[late.save].outcome, b: &o, other: c.original}
-	found, err := c.sift(sides, c.excusing(late.rules(), late.laterChecks()...))
+	sides := statePair{check: accept.Persist, a: &saved.calls[late.save].outcome, b: &o, other: c.original}
+	found, err := c.compareAndProbe(sides, c.withAcceptedFields(late.rules(), late.laterChecks()...))
 	for _, d := range c.laterLatent(*d, prompt, found.Latent) {
 		err = cmp.Or(err, c.reportIfStable(d))
 	}
 
 	// Two restored sides differ only through their snapshots, but Restore may keep statistics about those.
 	if !found.Differ() && err == nil {
-		rules := c.excusing(late.rules(), accept.Persist)
+		rules := c.withAcceptedFields(late.rules(), accept.Persist)
 		rules.IsLatent = prompt.hasLatentAround
 		sides.a, sides.b = &prompt.outcome, &late.outcome
-		found, err = c.siftWith(c.diff, sides, rules)
+		found, err = c.compareAndProbeWith(c.diff, sides, rules)
 		d.key = c.snapshotKey("live")
 		d.isLive = true
 	}

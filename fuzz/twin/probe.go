@@ -32,31 +32,31 @@ func (c *Checker) probe(a, b *outcome, other *machine, compare func(a, b *outcom
 	}
 	now := c.original.Explorer.Time()
 
-	x, err := c.restoration(c.original, a, now, control{})
+	x, err := c.restoration(c.original, a, now, restorationVariant{})
 	if x == nil {
 		return err
 	}
-	y, err := c.restoration(other, b, now, control{})
+	y, err := c.restoration(other, b, now, restorationVariant{})
 	if y == nil {
 		return err
 	}
 	return compare(x, y)
 }
 
-// control varies a restoration as two equal states may: in the order of their maps, and in the time of Snapshot.
-type control struct {
+// restorationVariant varies a restoration as two equal states may: in the order of their maps, and in the time of Snapshot.
+type restorationVariant struct {
 	order   uint8
 	savedAt int64
 }
 
 // diffRestorations compares x and y, the restorations of p, within a probe. It leaves out the fields that also differ
 // between restorations of one state, such as a list that Restore fills in the snapshot's order.
-func (c *Checker) diffRestorations(p pair, x, y *outcome, rules gostate.TwinOptions) (found gostate.TwinChanges,
+func (c *Checker) diffRestorations(p statePair, x, y *outcome, rules gostate.TwinOptions) (found gostate.TwinChanges,
 	err error) {
 	if err := p.other.Restore(p.b.state); err != nil {
 		return found, err
 	}
-	varied := control{savedAt: p.other.Explorer.Time()}
+	varied := restorationVariant{savedAt: p.other.Explorer.Time()}
 	if err := c.original.Restore(p.a.state); err != nil {
 		return found, err
 	}
@@ -88,7 +88,7 @@ func (c *Checker) diffRestorations(p pair, x, y *outcome, rules gostate.TwinOpti
 }
 
 // restoration returns a new instance that has restored a snapshot of o, which is a state of m, or nil if that fails.
-func (c *Checker) restoration(m *machine, o *outcome, now int64, varied control) (*outcome, error) {
+func (c *Checker) restoration(m *machine, o *outcome, now int64, varied restorationVariant) (*outcome, error) {
 	send := func(m *machine, from *outcome, k call, serial uint16) (*outcome, error) {
 		if err := m.Restore(from.state); err != nil {
 			return nil, err
@@ -124,6 +124,6 @@ const firstProbes, probeEvery = 8, 16
 
 // isProbeDue counts a difference in the named value, and reports whether it gets a probe.
 func (c *Checker) isProbeDue(name string) bool {
-	c.probes[name]++
-	return c.probes[name] <= firstProbes || c.probes[name]%probeEvery == 0
+	c.probeCounts[name]++
+	return c.probeCounts[name] <= firstProbes || c.probeCounts[name]%probeEvery == 0
 }

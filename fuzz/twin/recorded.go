@@ -20,10 +20,10 @@ func (c *Checker) checkSomeSnapshots(r *run) error {
 
 		// The state just before a deletion shows a Restore that only adds.
 		lags := slices.Compact([]int{0, max(save-1, 0)})
-		for i := 0; i < len(c.manners()); i++ { // the first Restore may add to them
-			t := c.manners()[i]
+		for i := 0; i < len(c.trialVariants()); i++ { // the first Restore may add to them
+			t := c.trialVariants()[i]
 			t.save = save
-			if err := c.try(part, t, lags); err != nil || c.violated() || c.ended() {
+			if err := c.runTrial(part, t, lags); err != nil || c.violated() || c.ended() {
 				return err
 			}
 			lags = lags[:1]

@@ -74,7 +74,7 @@ func (p *Program) replayAll(ctx context.Context, engine *canister.Engine, sequen
 			}
 		}
 
-		rows, err := c.replayRows(found)
+		rows, err := c.replayFieldDiffs(found)
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return nil, fmt.Errorf("replay %s: %w", s.Name, err)
 		}
@@ -107,7 +107,7 @@ func (c *Checker) Judge(steps []sequence.Step, problem sequence.Problem) (_ *run
 	switch {
 	case d != nil:
 	case len(c.Hidden) > 0:
-		return nil, "twins cannot vary " + listed(c.Hidden), err
+		return nil, "twins cannot vary " + joinNames(c.Hidden), err
 	case c.Counts.tooSlow > tooSlow:
 		return nil, "a run ended early at a slow call, a large snapshot or the end of the clock", err
 	default:
@@ -128,7 +128,7 @@ func (c *Checker) firstViolation(steps []sequence.Step, problem sequence.Problem
 		return nil, err
 	}
 
-	if r.cut && problem == sequence.ProblemSnapshots { // checkSources counts it itself
+	if r.truncated && problem == sequence.ProblemSnapshots { // checkSources counts it itself
 		c.Counts.tooSlow++
 	}
 

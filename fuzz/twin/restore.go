@@ -36,8 +36,8 @@ func (t *trial) restoreTime(snapshot *call) int64 {
 	return snapshot.time + min(int64(t.delay), runner.LastTime-snapshot.time)
 }
 
-// restored is the other side, directly after Restore.
-type restored struct {
+// restoredSide is the other side, directly after Restore.
+type restoredSide struct {
 	trial
 	outcome
 	// fields are its first differences from the side that has saved. lost names all that are more than layout.
@@ -51,33 +51,33 @@ type restored struct {
 	variables []gostate.Change
 	// latent has the latent differences. They end fields, and are not in lost.
 	latent []gostate.Latent
-	// excused is set if a directive without shapes has left out a difference.
-	excused bool
+	// hasExcusedDiff is set if a directive without shapes has left out a difference.
+	hasExcusedDiff bool
 	// fresh is the new instance with the same snapshot, if this one lags and that one has passed.
-	fresh *restored
+	fresh *restoredSide
 	// private has the fields that are private parts of objects which clients may receive.
 	private []gostate.Member
 }
 
-func (r *restored) differs() bool { return len(r.lost)+len(r.latent) > 0 }
+func (r *restoredSide) differs() bool { return len(r.lost)+len(r.latent) > 0 }
 
 // hasLatentAround reports whether a field lies within one of the latent differences.
-func (r *restored) hasLatentAround(field string) bool {
+func (r *restoredSide) hasLatentAround(field string) bool {
 	return slices.ContainsFunc(r.latent, func(l gostate.Latent) bool { return isWithin(field, l.Field) })
 }
 
-func (r *restored) withoutLatent() []gostate.Change {
+func (r *restoredSide) withoutLatent() []gostate.Change {
 	return r.fields[:len(r.fields)-len(latentChanges(r.latent))]
 }
 
 // rules returns those for a comparison with the side that has saved.
-func (r *restored) rules() gostate.TwinOptions {
+func (r *restoredSide) rules() gostate.TwinOptions {
 	return gostate.TwinOptions{Restored: true, Rehashed: r.reads[hooks.HashSeed] > 0,
 		LocalOffset: r.zone.LocalOffset()}
 }
 
 // replyRules returns those for its replies. A cache in a stored object stays a warning if a method returns the object.
-func (r *restored) replyRules() gostate.TwinOptions {
+func (r *restoredSide) replyRules() gostate.TwinOptions {
 	rules := r.rules()
 	rules.Ignored = r.private
 	return rules
@@ -121,8 +121,8 @@ func (c *Checker) save(r *run, t trial) (*run, error) {
 		}
 	}
 
-	if o.result.Status == fsm.StatusRejected && slices.ContainsFunc(saved.calls, c.isNoise) {
-		c.Counts.refusedAfterNoise = true
+	if o.result.Status == fsm.StatusRejected && slices.ContainsFunc(saved.calls, c.isInvalidEntry) {
+		c.Counts.refusedAfterInvalidEntry = true
 		return nil, nil
 	}
 
@@ -137,7 +137,7 @@ func (c *Checker) save(r *run, t trial) (*run, error) {
 		return nil, nil
 	}
 	if c.isFSM && t.overlap == 0 {
-		if changed, err := c.checkSaver(saved, t); changed || err != nil {
+		if changed, err := c.checkSnapshotMutation(saved, t); changed || err != nil {
 			return nil, err
 		}
 	}
@@ -171,9 +171,9 @@ func (c *Checker) mayBeDueToGuess(saved *run, reply *fsm.Result) bool {
 	})
 }
 
-// isNoise reports whether k gives a raft.FSM whose commands are all known an entry that is none of them. The machine
+// isInvalidEntry reports whether k gives a raft.FSM whose commands are all known an entry that is none of them. The machine
 // may take that for a corrupt log, and refuse snapshots from then on.
-func (c *Checker) isNoise(k call) bool {
+func (c *Checker) isInvalidEntry(k call) bool {
 	commands := c.app.Last.Commands[k.export]
 	if !c.isFSM || !isEntry(k) || commands == nil || commands.Unknown != "" {
 		return false
@@ -192,7 +192,7 @@ func (c *Checker) unlessTooSlow(err error) error {
 
 // isLikeNew reports whether the calls of r have left the state as New made it, as refused updates do.
 func (c *Checker) isLikeNew(r *run) (bool, error) {
-	if !r.changesState() || c.first == nil {
+	if !r.changesState() || c.initialState == nil {
 		return !r.changesState(), nil
 	}
 	changed, err := c.changedSinceNew(r.before(len(r.calls)), gostate.TwinOptions{})
@@ -207,7 +207,7 @@ func isTooLarge(r *fsm.Result) bool {
 
 // restore gives the snapshot at the end of saved to the state after t.lag calls. It returns nil if that has failed.
 // fresh is as in restored.
-func (c *Checker) restore(saved *run, t trial, fresh *restored) (*restored, error) {
+func (c *Checker) restore(saved *run, t trial, fresh *restoredSide) (*restoredSide, error) {
 	m, snapshot := c.original, &saved.calls[t.save]
 	if err := m.Restore(saved.before(t.lag).state); err != nil {
 		return nil, err
@@ -239,7 +239,7 @@ func (c *Checker) restore(saved *run, t trial, fresh *restored) (*restored, erro
 
 	c.restoreReadsClock = c.restoreReadsClock || o.reads[hooks.Clock]+o.reads[hooks.Timer] > 0
 	c.noteZone(&o)
-	side := &restored{trial: t, outcome: o, fresh: fresh}
+	side := &restoredSide{trial: t, outcome: o, fresh: fresh}
 	if t.overlap > 0 {
 		return side, nil
 	}
@@ -247,7 +247,7 @@ func (c *Checker) restore(saved *run, t trial, fresh *restored) (*restored, erro
 }
 
 // judgeRestored compares a side with the one that has saved. It returns side if calls are to follow.
-func (c *Checker) judgeRestored(saved *run, side *restored) (*restored, error) {
+func (c *Checker) judgeRestored(saved *run, side *restoredSide) (*restoredSide, error) {
 	t := side.trial
 	if err := c.compareRestored(side, &saved.calls[t.save].outcome); err != nil {
 		return nil, err
@@ -276,14 +276,14 @@ func (c *Checker) judgeRestored(saved *run, side *restored) (*restored, error) {
 }
 
 // compareRestored finds the fields and package variables in which side differs from the one that has saved.
-func (c *Checker) compareRestored(side *restored, saver *outcome) error {
-	rules := c.excusing(side.rules(), accept.Restore)
-	found, err := c.sift(pair{check: accept.Restore, a: saver, b: &side.outcome, other: c.original}, rules)
+func (c *Checker) compareRestored(side *restoredSide, saver *outcome) error {
+	rules := c.withAcceptedFields(side.rules(), accept.Restore)
+	found, err := c.compareAndProbe(statePair{check: accept.Restore, a: saver, b: &side.outcome, other: c.original}, rules)
 	if err != nil {
 		return err
 	}
 	side.latent = found.Latent
-	side.excused = found.Excused
+	side.hasExcusedDiff = found.Excused
 
 	variables, err := c.compareVariables(saver, &side.outcome, rules)
 	if found.LayoutOnly && len(variables) > 0 {

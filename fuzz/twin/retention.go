@@ -52,7 +52,7 @@ func (c *Checker) changedSinceNew(o *outcome, rules gostate.TwinOptions) ([]stri
 }
 
 // noteRetention records which fields side has lost of the state saver, and whether it has got back any.
-func (c *Checker) noteRetention(saver *outcome, side *restored) error {
+func (c *Checker) noteRetention(saver *outcome, side *restoredSide) error {
 	r := &c.Counts.retention
 	for _, name := range side.lost {
 		r.lost = addNames(r.lost, topField(name))
@@ -77,7 +77,7 @@ func (c *Checker) noteRetention(saver *outcome, side *restored) error {
 
 // runControl applies the calls on which side has agreed to a new instance without the snapshot. If a reply differs
 // there, then replies can show a loss, and side has the state in some form.
-func (c *Checker) runControl(side *restored, agreed []call) error {
+func (c *Checker) runControl(side *restoredSide, agreed []call) error {
 	r := &c.Counts.retention
 	r.observable = r.observable || slices.ContainsFunc(agreed, c.isLookup)
 	seeksKept, seeksObservable := !r.kept && side.lag == 0, !r.observable && !c.hasProperty()
@@ -130,13 +130,13 @@ func (v programVerdict) whyNotRetained() string {
 	switch r := &v.retention; {
 	case v.isFSM && len(r.lost) > 0: // a lost field is a violation
 		return fmt.Sprintf("%s.Restore does not bring back the package variable %s. Save it in Snapshot or, if replicas "+
-			"may differ in it, write %s", v.Name, listed(r.lost), localVariable)
+			"may differ in it, write %s", v.Name, joinNames(r.lost), localVariable)
 	case r.changed && !r.kept && len(r.lost) > 0:
 		return fmt.Sprintf("%s.Restore brought back nothing that updates changed: it lost %s. %s", v.Name,
-			listed(r.lost), saveAdvice)
+			joinNames(r.lost), saveAdvice)
 	case len(r.lost) > 0 && !r.observable && !v.hasProperty():
 		return fmt.Sprintf("%s.Restore lost %s, and no property, query or reply could show that. %s", v.Name,
-			listed(r.lost), saveAdvice)
+			joinNames(r.lost), saveAdvice)
 	case !r.kept:
 		return fmt.Sprintf("--fail-on snapshots judged nothing: no update changed a replicated field of %s", v.Name)
 	}
@@ -148,7 +148,7 @@ func (v programVerdict) retentionGaps() (clauses []string) {
 	r := &v.retention
 	if len(r.lost) > 0 {
 		clauses = append(clauses, fmt.Sprintf("%s.Restore left %s different (%s), which no reply showed", v.Name,
-			display.Count(uint64(len(r.lost)), "field"), listed(r.lost)))
+			display.Count(uint64(len(r.lost)), "field"), joinNames(r.lost)))
 	}
 	return clauses
 }

@@ -38,8 +38,8 @@ type run struct {
 	calls   []call
 	// window is the index of the first call in which twins may differ.
 	window int
-	// cut is set if a call was too slow, and so the rest was not run.
-	cut bool
+	// truncated is set if a call was too slow, and so the rest was not run.
+	truncated bool
 }
 
 // before returns the outcome that the i-th call begins with.
@@ -109,7 +109,7 @@ func (c *Checker) extend(r *run, settings hooks.Settings, steps func(yield func(
 
 		err := m.Apply(s)
 		if err == runner.ErrCutShort || err == nil && m.Watch.Result.Status == fsm.StatusOutOfFuel {
-			r.cut, m.pending, m.Watch = true, outcome{}, runner.Watch{}
+			r.truncated, m.pending, m.Watch = true, outcome{}, runner.Watch{}
 			return nil
 		}
 		if err == runner.ErrSkipped {
@@ -130,7 +130,7 @@ func (c *Checker) extend(r *run, settings hooks.Settings, steps func(yield func(
 		k := call{export: sent.Method, arg: sent.Arg, query: method.Query, times: s.Times, time: m.Explorer.Time(),
 			settings: settings, trace: trace, outcome: m.outcome(m.Watch.Result)}
 		if err := m.findResults(&k, settings, &k.outcome); err == errTooSlow {
-			r.cut = true
+			r.truncated = true
 			return nil
 		} else if err != nil {
 			return err

@@ -33,7 +33,7 @@ func (c *Checker) scenario(d *difference, guilty hooks.Read) (s gotest.Scenario,
 		return s, "the calls change the package variable " + changed[0].Field + ", which a test cannot reset", err
 	case d.key.Problem == sequence.ProblemSnapshots:
 		return s, addRestore(s.Comparison, d, kept), err
-	case passes(guilty, "runtime/proc.go"):
+	case hasFrame(guilty, "runtime/proc.go"):
 		return s, "a test cannot repeat the initialization of a package", err
 	}
 	return s, addVariation(&s, d, kept), err
@@ -83,7 +83,7 @@ func addRestore(to *gotest.Comparison, d *difference, kept []int) (obstacle stri
 	case d.failure != "":
 	case last.reads[hooks.Random] > 0:
 		return "the last call draws random numbers, which a test cannot hold equal"
-	case d.listing:
+	case d.listsInMapOrder:
 		return "the last call lists in map order, which a test cannot hold equal"
 	}
 	return ""

@@ -63,13 +63,13 @@ func (c *Checker) Snapshots(t *sequence.Trace, random *rand.Rand, generate func(
 // saveAfterLatent saves at the end of each sequence that has first shown a latent difference. A field that is rarely written
 // would otherwise show its other shapes only with another seed, and need a second paste.
 func (c *Checker) saveAfterLatent() error {
-	traces := slices.Compact(c.unsaved)
-	defer func() { c.unsaved = traces }() // the untried ones; those that it adds are the same sequences
+	traces := slices.Compact(c.pendingLatentTraces)
+	defer func() { c.pendingLatentTraces = traces }() // the untried ones; those that it adds are the same sequences
 
 	for ; len(traces) > 0 && !c.violated() && !c.ended(); traces = traces[1:] {
 		r, err := c.record(traces[0].Steps())
 		if n := len(r.calls); err == nil && n > 0 {
-			err = c.try(r, trial{save: n}, []int{0, n})
+			err = c.runTrial(r, trial{save: n}, []int{0, n})
 		}
 		if err != nil {
 			return err
@@ -89,7 +89,7 @@ type snapshotSearch struct {
 // saveAfter restores a snapshot after n calls into a new instance, and into up to lags others.
 func (s *snapshotSearch) saveAfter(n, lags int) error {
 	defer s.original.mark()()
-	base := s.manners()[s.random.IntN(len(s.manners()))]
+	base := s.trialVariants()[s.random.IntN(len(s.trialVariants()))]
 	base.save = n
 	if base.zone != 0 {
 		lags = 0
@@ -99,8 +99,8 @@ func (s *snapshotSearch) saveAfter(n, lags int) error {
 		return err
 	}
 
-	var sides []*restored
-	var fresh *restored
+	var sides []*restoredSide
+	var fresh *restoredSide
 	continuations := 0
 	for i := 0; i <= min(lags, n); i++ {
 		t := base
@@ -116,7 +116,7 @@ func (s *snapshotSearch) saveAfter(n, lags int) error {
 		}
 
 		// Of the sides whose fields are alike, one goes on. It may be a lagging one, with what cannot be compared.
-		alike := slices.IndexFunc(sides, func(old *restored) bool {
+		alike := slices.IndexFunc(sides, func(old *restoredSide) bool {
 			return slices.Equal(old.fields, side.fields) && slices.Equal(old.latent, side.latent)
 		})
 		if alike < 0 {
@@ -130,9 +130,9 @@ func (s *snapshotSearch) saveAfter(n, lags int) error {
 	if continuations == 0 && n < len(s.whole.calls) && s.random.IntN(callsPerSave) > 0 {
 		return nil
 	}
-	err = s.goOn(saved, sides, s.continuation(n, callsIfEqual, true))
+	err = s.runContinuation(saved, sides, s.continuation(n, callsIfEqual, true))
 	for i := 0; i < continuations && err == nil && !s.violated() && !s.ended(); i++ {
-		err = s.goOn(saved, sides, s.continuation(n, 1+s.random.IntN(callsIfDifferent), false))
+		err = s.runContinuation(saved, sides, s.continuation(n, 1+s.random.IntN(callsIfDifferent), false))
 	}
 	return err
 }
@@ -154,7 +154,7 @@ func (s *snapshotSearch) trySmallStates() error {
 		r := s.whole.prefix(0)
 		err := s.extend(r, hooks.Settings{}, s.continuation(len(s.whole.calls), 1+i%smallStateCalls, false))
 		if n := len(r.calls); err == nil && n > 0 {
-			err = s.try(r, trial{save: n}, slices.Compact([]int{0, n - 1}))
+			err = s.runTrial(r, trial{save: n}, slices.Compact([]int{0, n - 1}))
 		}
 		if err != nil {
 			return err
@@ -164,7 +164,7 @@ func (s *snapshotSearch) trySmallStates() error {
 }
 
 // continuationsFor returns the number of continuations that a side deserves.
-func (c *Checker) continuationsFor(side *restored) (n int) {
+func (c *Checker) continuationsFor(side *restoredSide) (n int) {
 	if !side.differs() {
 		return 0
 	}
@@ -173,8 +173,8 @@ func (c *Checker) continuationsFor(side *restored) (n int) {
 		changes = append(changes, l.Change)
 	}
 	for _, change := range changes {
-		c.differed[change.Field]++
-		n = max(n, 1+mostContinuations/c.differed[change.Field])
+		c.restoreDiffCounts[change.Field]++
+		n = max(n, 1+mostContinuations/c.restoreDiffCounts[change.Field])
 	}
 	return n
 }
@@ -208,8 +208,8 @@ func (s *snapshotSearch) continuation(n, length int, rest bool) func(func(sequen
 	}
 }
 
-// manners returns the ways to call Snapshot and Restore, as trials without places.
-func (c *Checker) manners() []trial {
+// trialVariants returns the ways to call Snapshot and Restore, as trials without places.
+func (c *Checker) trialVariants() []trial {
 	list := []trial{{}, {saveOrder: 1}, {restoreOrder: 1}}
 	if c.Streams {
 		list = append(list, trial{shortReads: true})
@@ -241,10 +241,10 @@ func (c *Checker) checkAllSnapshots(r *run, done func() bool) error {
 			}
 		}
 
-		for i := 0; i < len(c.manners()); i++ { // the first Restore may add to them
-			t := c.manners()[i]
+		for i := 0; i < len(c.trialVariants()); i++ { // the first Restore may add to them
+			t := c.trialVariants()[i]
 			t.save = save
-			if err := c.try(r, t, lags); err != nil || done() || c.ended() {
+			if err := c.runTrial(r, t, lags); err != nil || done() || c.ended() {
 				return err
 			}
 		}
@@ -260,8 +260,8 @@ func (c *Checker) checkAllSnapshots(r *run, done func() bool) error {
 	return nil
 }
 
-// try saves as t says, restores into the states after each of lags calls, and plays the rest of r on both sides.
-func (c *Checker) try(r *run, t trial, lags []int) error {
+// runTrial saves as t says, restores into the states after each of lags calls, and plays the rest of r on both sides.
+func (c *Checker) runTrial(r *run, t trial, lags []int) error {
 	defer c.original.mark()()
 	saved, err := c.save(r, t)
 	if saved == nil {
@@ -271,8 +271,8 @@ func (c *Checker) try(r *run, t trial, lags []int) error {
 	if t.zone != 0 {
 		lags = []int{0}
 	}
-	var sides []*restored
-	var fresh *restored
+	var sides []*restoredSide
+	var fresh *restoredSide
 	for _, t.lag = range lags {
 		side, err := c.restore(saved, t, fresh)
 		if err != nil {
@@ -287,7 +287,7 @@ func (c *Checker) try(r *run, t trial, lags []int) error {
 	}
 
 	rest := r.traceUntil(len(r.calls)).Since(r.traceUntil(t.save).Len())
-	return c.goOn(saved, sides, slices.Values(rest))
+	return c.runContinuation(saved, sides, slices.Values(rest))
 }
 
 // afterSnapshot are the settings of both sides. Snapshot and Restore draw random numbers, which must not move later

@@ -45,7 +45,7 @@ func (c *Checker) surveyProblem(r *run, problem sequence.Problem) error {
 		case problem == sequence.ProblemNondeterminism:
 			return c.checkSources(r, hooks.None)
 		case n > 0 && c.CanRestore():
-			return c.try(r, trial{save: n}, slices.Compact([]int{0, n - 1}))
+			return c.runTrial(r, trial{save: n}, slices.Compact([]int{0, n - 1}))
 		}
 		return nil
 	}
@@ -71,7 +71,7 @@ func (c *Checker) surveyProblem(r *run, problem sequence.Problem) error {
 
 // shownFields returns the topField of each change that the story of d shows.
 func (d *difference) shownFields() (names []string) {
-	for _, change := range slices.Concat(d.fields, d.later) {
+	for _, change := range slices.Concat(d.fields, d.laterChanges) {
 		names = addNames(names, topField(change.Field))
 	}
 	return names
@@ -80,8 +80,8 @@ func (d *difference) shownFields() (names []string) {
 // otherFieldsNote names the fields that have differed, and that the description of d leaves out.
 // It returns nil for none.
 func (d *difference) otherFieldsNote() []string {
-	shown := slices.Concat(d.shownFields(), shortened(d.lost))
-	others := addNames(nil, slices.Concat(d.others, d.lost)...)
+	shown := slices.Concat(d.shownFields(), abbreviated(d.lost))
+	others := addNames(nil, slices.Concat(d.surveyedFields, d.lost)...)
 	for _, l := range d.suspects {
 		others = addNames(others, topField(l.Field))
 	}

@@ -26,7 +26,7 @@ func (j *judge) compareVariables() error {
 	last := len(t.outcomes) - 1
 	changes, err := j.variablesAfter(last)
 	var state []gostate.Change
-	if err == nil && j.probesVariables(changes, sourceNames[t.source]) {
+	if err == nil && j.shouldProbeVariables(changes, sourceNames[t.source]) {
 		state, err = j.carriedAfter(last, changes)
 	}
 	if len(state) == 0 || err != nil {
@@ -52,7 +52,7 @@ func (j *judge) compareVariables() error {
 	}
 	d := after(last, state)
 	d.inVariable = true
-	j.violate(d)
+	j.reportViolation(d)
 	return nil
 }
 
@@ -61,7 +61,7 @@ func (j *judge) compareVariables() error {
 func (j *judge) variablesAfter(n int) ([]gostate.Change, error) {
 	t := j.twin
 	original := &t.run.calls[t.first+n].outcome
-	changes, err := j.Checker.compareVariables(original, &t.outcomes[n], j.excusing(t.rules(), t.check()))
+	changes, err := j.Checker.compareVariables(original, &t.outcomes[n], j.withAcceptedFields(t.rules(), t.check()))
 	if len(changes) == 0 || !t.reinstalled || err != nil {
 		return changes, err
 	}
@@ -82,8 +82,8 @@ func (j *judge) carriedAfter(n int, changes []gostate.Change) (state []gostate.C
 
 // keptVariables returns the package variables whose earlier state a lagging side has kept through Restore, although a
 // new instance gets them back. saved ends with the snapshot.
-func (c *Checker) keptVariables(saved *run, side *restored) (names []string, err error) {
-	if side.lag == 0 || !c.probesVariables(side.variables, "lag") {
+func (c *Checker) keptVariables(saved *run, side *restoredSide) (names []string, err error) {
+	if side.lag == 0 || !c.shouldProbeVariables(side.variables, "lag") {
 		return nil, nil
 	}
 
@@ -114,9 +114,9 @@ func isCountedUp(c gostate.Change) bool {
 	return areNumbers && after > before && !strings.Contains(c.Path, "[")
 }
 
-// probesVariables reports whether differences in variables with one cause get a probe. In a replay they all do. The
+// shouldProbeVariables reports whether differences in variables with one cause get a probe. In a replay they all do. The
 // fields of a variable count apart, so that a metric does not use up the probes of the data beside it.
-func (c *Checker) probesVariables(changes []gostate.Change, cause string) (due bool) {
+func (c *Checker) shouldProbeVariables(changes []gostate.Change, cause string) (due bool) {
 	var names []string
 	for _, change := range changes {
 		names = addNames(names, topField(change.Path))

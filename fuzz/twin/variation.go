@@ -13,9 +13,9 @@ type variation struct {
 	variant uint8
 	// skew is what the twin's wall clock is ahead.
 	skew time.Duration
-	// squeezed applies all calls at one time, as a replay of the log does. pause instead passes before each call.
-	squeezed bool
-	pause    time.Duration
+	// allAtOnce applies all calls at one time, as a replay of the log does. pause instead passes before each call.
+	allAtOnce bool
+	pause     time.Duration
 
 	// reinstalled makes package initialization and New differ too.
 	reinstalled bool
@@ -39,10 +39,10 @@ var variations = [hooks.Sources][]variation{
 	hooks.Goroutines: variants(0, hooks.LateGoroutines+1),
 	hooks.Random:     variants(0, 4),
 	hooks.HashSeed:   variants(0, 4),
-	hooks.Clock: {{skew: farSkew}, {squeezed: true}, {pause: time.Hour + time.Second}, {variant: 40},
+	hooks.Clock: {{skew: farSkew}, {allAtOnce: true}, {pause: time.Hour + time.Second}, {variant: 40},
 		{skew: 3 * time.Millisecond}, {skew: -farSkew}, {pause: 40 * day}, {skew: 100 * year}, {skew: -56 * year},
 		{variant: 2}},
-	hooks.Timer: {{squeezed: true}, {pause: 2 * time.Second}, {pause: 2 * day}},
+	hooks.Timer: {{allAtOnce: true}, {pause: 2 * time.Second}, {pause: 2 * day}},
 	hooks.Zone:  {{variant: hooks.EastZone}, {variant: hooks.WestZone}},
 }
 
@@ -79,7 +79,7 @@ func variationsOf(source hooks.Source, initial, calls *reads) (list []variation)
 	if initial[source] > 0 && !actsLater(source) {
 		n := 0
 		for _, v := range all(initial[source]) {
-			if !v.squeezed && v.pause == 0 && n < maxReinstalled {
+			if !v.allAtOnce && v.pause == 0 && n < maxReinstalled {
 				v.reinstalled = true
 				list = append(list, v)
 				n++
@@ -109,11 +109,11 @@ func (v *variation) at(r *run, first, i int) (s hooks.Settings, time int64) {
 
 	paused := min(int64(i-first+1), int64(100*year/max(v.pause, day))) * int64(v.pause)
 	switch {
-	case v.source == hooks.Timer && v.squeezed: // only the machine's own clock makes timers fire
+	case v.source == hooks.Timer && v.allAtOnce: // only the machine's own clock makes timers fire
 		time = 0
 	case v.source == hooks.Timer:
 		time += paused
-	case v.squeezed:
+	case v.allAtOnce:
 		s.Drift = r.calls[len(r.calls)-1].time - c.time
 	default:
 		s.Drift = paused
@@ -136,7 +136,7 @@ var sourceNames = [hooks.Sources]string{
 // note returns a sentence about the twin, or "" if the name of the source says it all.
 func (v *variation) note() string {
 	switch {
-	case v.squeezed:
+	case v.allAtOnce:
 		return "The other replica applies all calls at once, as when it replays the log."
 	case v.pause > 0:
 		return fmt.Sprintf("The other replica lags by %s more with each call.", roughly(v.pause))

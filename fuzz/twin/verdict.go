@@ -20,20 +20,20 @@ import (
 // Counts say what a Checker has compared, and what it could not.
 type Counts struct {
 	// sequences counts those that have changed the state, and reading those of them that have read each source.
-	sequences uint64
-	reading   [hooks.Sources]uint64
+	sequences        uint64
+	sequencesReading [hooks.Sources]uint64
 	// restores counts the snapshots of changed states that were restored into new instances, and lagging into others.
-	restores, lagging uint64
-	callsAfterRestore uint64
-	retention         retention
+	restores, laggingRestores uint64
+	callsAfterRestore         uint64
+	retention                 retention
 	// overlaps counts the snapshots that were persisted after later calls. blocksApply is set if an open one has made
 	// a call wait, and live as difference.isLive.
 	overlaps          uint64
 	blocksApply, live bool
 	// refusedWhenNew is set if Snapshot has returned an error for a state that no update had changed.
 	refusedWhenNew bool
-	// refusedAfterNoise is set if it has returned one after an entry that was no command.
-	refusedAfterNoise bool
+	// refusedAfterInvalidEntry is set if it has returned one after an entry that was no command.
+	refusedAfterInvalidEntry bool
 
 	// tooSlow counts the runs that have ended at one of Lockstep's limits.
 	tooSlow uint64
@@ -61,15 +61,15 @@ type Counts struct {
 // maxCounted limits the lists in Counts, and maxNamed the part of one that a verdict shows.
 const maxCounted, maxNamed = 1000, 5
 
-// shortened returns the first names of a list, and then the number of the others.
-func shortened(names []string) []string {
+// abbreviated returns the first names of a list, and then the number of the others.
+func abbreviated(names []string) []string {
 	if len(names) <= maxNamed {
 		return names
 	}
 	return append(names[:maxNamed:maxNamed], fmt.Sprintf("and %d more", len(names)-maxNamed))
 }
 
-func listed(names []string) string { return strings.Join(shortened(names), ", ") }
+func joinNames(names []string) string { return strings.Join(abbreviated(names), ", ") }
 
 func addNames(list []string, names ...string) []string {
 	for _, name := range names {
@@ -92,7 +92,7 @@ func (n *Counts) addComparison(found *gostate.TwinChanges) {
 }
 
 func (n *Counts) addSequence(r *run, read *reads) {
-	if r.cut {
+	if r.truncated {
 		n.tooSlow++
 	}
 	if !r.changesState() {
@@ -100,7 +100,7 @@ func (n *Counts) addSequence(r *run, read *reads) {
 	}
 	n.sequences++
 	for source := range read {
-		n.reading[source] += uint64(min(read[source], 1))
+		n.sequencesReading[source] += uint64(min(read[source], 1))
 	}
 }
 
@@ -110,7 +110,7 @@ func (n *Counts) addRestore(saved *run, t trial) {
 	case t.lag == 0:
 		n.restores++
 	default:
-		n.lagging++
+		n.laggingRestores++
 	}
 }
 
@@ -123,18 +123,18 @@ func (t Totals) Add(c *Checker) {
 	t[c.Program] = n
 
 	n.sequences += other.sequences
-	for i := range n.reading {
-		n.reading[i] += other.reading[i]
+	for i := range n.sequencesReading {
+		n.sequencesReading[i] += other.sequencesReading[i]
 	}
 	n.restores += other.restores
-	n.lagging += other.lagging
+	n.laggingRestores += other.laggingRestores
 	n.callsAfterRestore += other.callsAfterRestore
 	n.overlaps += other.overlaps
 	n.blocksApply = n.blocksApply || other.blocksApply
 	n.live = n.live || other.live
 	n.retention.add(&other.retention)
 	n.refusedWhenNew = n.refusedWhenNew || other.refusedWhenNew
-	n.refusedAfterNoise = n.refusedAfterNoise || other.refusedAfterNoise
+	n.refusedAfterInvalidEntry = n.refusedAfterInvalidEntry || other.refusedAfterInvalidEntry
 	n.tooSlow += other.tooSlow
 	n.unreadable = cmp.Or(n.unreadable, other.unreadable)
 	n.addSkipped(other.skipped...)
@@ -170,17 +170,17 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 
 		v := programVerdict{Program: p, Counts: t[p], replay: r.Replays != nil}
 		if len(target.Apps) > 1 {
-			v.of = " of " + p.Name
+			v.ofProgram = " of " + p.Name
 		}
 		if fails(sequence.ProblemNondeterminism) {
-			passed, undecided = append(passed, v.agreed()), cmp.Or(undecided, v.whyNoTwins())
+			passed, undecided = append(passed, v.twinsSentence()), cmp.Or(undecided, v.whyNoTwins())
 		}
 		switch why := v.whyNoRestores(); {
 		case !fails(sequence.ProblemSnapshots):
 		case p.Pair && why != "" && !requires(sequence.ProblemSnapshots) && len(v.retention.lost) == 0:
-			gaps = append(gaps, "the search has judged too little of Snapshot and Restore"+v.of)
+			gaps = append(gaps, "the search has judged too little of Snapshot and Restore"+v.ofProgram)
 		case p.Pair:
-			passed, undecided = append(passed, v.restored()), cmp.Or(undecided, why)
+			passed, undecided = append(passed, v.restoresSentence()), cmp.Or(undecided, why)
 			if undecided == "" {
 				gaps = append(gaps, v.retentionGaps()...)
 			}
@@ -193,7 +193,7 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 		if losesVariable && r.Verdict == verdict.Violation {
 			r.Notes = append(r.Notes, display.OneLine(v.whyNotRetained())+".")
 		}
-		gaps = append(gaps, p.warned(r.Warnings)...)
+		gaps = append(gaps, p.warningCaveats(r.Warnings)...)
 		gaps = append(gaps, v.gaps()...)
 	}
 	for _, a := range target.Apps {
@@ -208,8 +208,8 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 	r.AddTwinSummary(runner.Clauses(runner.Sentence, passed...).And(runner.Clauses(runner.TwinCaveat, gaps...)))
 }
 
-// warned returns a clause for each warning of the program's nondeterminism.
-func (p *Program) warned(warnings []*runner.Failure) (clauses []string) {
+// warningCaveats returns a clause for each warning of the program's nondeterminism.
+func (p *Program) warningCaveats(warnings []*runner.Failure) (clauses []string) {
 	for _, w := range warnings {
 		if w.Problem == sequence.ProblemNondeterminism && w.Canister == p.Name {
 			reason, _, _ := strings.Cut(w.Reason, "; no ")
@@ -223,12 +223,12 @@ func (p *Program) warned(warnings []*runner.Failure) (clauses []string) {
 type programVerdict struct {
 	*Program
 	*Counts
-	// of names the program, if there are several.
-	of     string
-	replay bool
+	// ofProgram names the program, if there are several.
+	ofProgram string
+	replay    bool
 }
 
-func (v programVerdict) agreed() string {
+func (v programVerdict) twinsSentence() string {
 	var read []string
 	for _, group := range []struct {
 		name    string
@@ -242,7 +242,7 @@ func (v programVerdict) agreed() string {
 	} {
 		var n uint64
 		for _, source := range group.sources {
-			n = max(n, v.reading[source])
+			n = max(n, v.sequencesReading[source])
 		}
 		if n > 0 {
 			read = append(read, display.Count(n, "")+" read "+group.name)
@@ -251,17 +251,17 @@ func (v programVerdict) agreed() string {
 
 	sequences := display.Count(v.sequences, "sequence")
 	if read == nil {
-		return fmt.Sprintf("The updates%s read no order, no random numbers and no clock in %s", v.of, sequences)
+		return fmt.Sprintf("The updates%s read no order, no random numbers and no clock in %s", v.ofProgram, sequences)
 	}
 	if last := len(read) - 1; last > 1 {
 		read = []string{strings.Join(read[:last], ", "), read[last]}
 	}
-	return fmt.Sprintf("Twins%s agreed in %s, of which %s", v.of, sequences, strings.Join(read, " and "))
+	return fmt.Sprintf("Twins%s agreed in %s, of which %s", v.ofProgram, sequences, strings.Join(read, " and "))
 }
 
-func (v programVerdict) restored() string {
-	text := fmt.Sprintf("Snapshots%s were restored into %s and %s, and %s agreed afterwards", v.of,
-		display.Count(v.restores, "new instance"), display.Count(v.lagging, "lagging one"),
+func (v programVerdict) restoresSentence() string {
+	text := fmt.Sprintf("Snapshots%s were restored into %s and %s, and %s agreed afterwards", v.ofProgram,
+		display.Count(v.restores, "new instance"), display.Count(v.laggingRestores, "lagging one"),
 		display.Count(v.callsAfterRestore, "call"))
 	if v.overlaps > 0 {
 		text += fmt.Sprintf(", as did %s with commands between Snapshot and Persist", display.Count(v.overlaps, "replica"))
@@ -319,50 +319,50 @@ func (v programVerdict) gaps() (clauses []string) {
 		clauses = append(clauses, "//lockstep:local excused "+strings.Join(names, ", "))
 	}
 	if len(v.guesses) > 0 {
-		clauses = append(clauses, "differences"+v.of+" were guessed to be layout, not data: "+listed(v.guesses))
+		clauses = append(clauses, "differences"+v.ofProgram+" were guessed to be layout, not data: "+joinNames(v.guesses))
 	}
 	if len(v.telemetry) > 0 {
-		clauses = append(clauses, "the insides of "+listed(v.telemetry)+" counted as local")
+		clauses = append(clauses, "the insides of "+joinNames(v.telemetry)+" counted as local")
 	}
 	if len(v.skipped) > 0 {
-		parts := strings.Join(shortened(v.skipped), "; ")
-		clauses = append(clauses, "a part of the state"+v.of+" was not compared ("+parts+")")
+		parts := strings.Join(abbreviated(v.skipped), "; ")
+		clauses = append(clauses, "a part of the state"+v.ofProgram+" was not compared ("+parts+")")
 	}
 	if len(v.unstable) > 0 {
 		clauses = append(clauses, fmt.Sprintf("some replies of %s were not judged, since they depend on map order "+
-			"(see --fail-on %s)", listed(v.unstable), sequence.ProblemNondeterminism))
+			"(see --fail-on %s)", joinNames(v.unstable), sequence.ProblemNondeterminism))
 	}
 	if len(v.unordered) > 0 {
-		clauses = append(clauses, "another order in "+listed(v.unordered)+" was guessed to come from local fields")
+		clauses = append(clauses, "another order in "+joinNames(v.unordered)+" was guessed to come from local fields")
 	}
 	if len(v.private) > 0 {
-		clauses = append(clauses, "private fields in replies of "+listed(v.private)+" differed after Restore")
+		clauses = append(clauses, "private fields in replies of "+joinNames(v.private)+" differed after Restore")
 	}
 	if len(v.otherOffsets) > 0 {
-		clauses = append(clauses, "after Restore, times in replies of "+listed(v.otherOffsets)+
+		clauses = append(clauses, "after Restore, times in replies of "+joinNames(v.otherOffsets)+
 			" have the host's offset")
 	}
 	if len(v.localTimes) > 0 {
-		clauses = append(clauses, "times"+v.of+" in time.Local have each host's offset, and only their instants were "+
-			"compared (call UTC if they are encoded): "+listed(slices.Sorted(slices.Values(v.localTimes))))
+		clauses = append(clauses, "times"+v.ofProgram+" in time.Local have each host's offset, and only their instants were "+
+			"compared (call UTC if they are encoded): "+joinNames(slices.Sorted(slices.Values(v.localTimes))))
 	}
 	if v.live {
-		clauses = append(clauses, "snapshots"+v.of+" hold commands that Raft applies again after Restore, and Persist "+
+		clauses = append(clauses, "snapshots"+v.ofProgram+" hold commands that Raft applies again after Restore, and Persist "+
 			"was not checked for data races")
 	}
 	if v.blocksApply {
-		clauses = append(clauses, "an open snapshot"+v.of+" blocks Apply, so not all commands ran before Persist")
+		clauses = append(clauses, "an open snapshot"+v.ofProgram+" blocks Apply, so not all commands ran before Persist")
 	} else if v.isFSM && v.overlaps == 0 && v.restores > 0 && !v.replay {
-		clauses = append(clauses, "no command"+v.of+" ran between Snapshot and Persist")
+		clauses = append(clauses, "no command"+v.ofProgram+" ran between Snapshot and Persist")
 	}
 	if v.refusedWhenNew {
 		clauses = append(clauses, v.Name+".Snapshot fails before the first change, which is allowed")
 	}
-	if v.refusedAfterNoise {
+	if v.refusedAfterInvalidEntry {
 		clauses = append(clauses, v.Name+".Snapshot fails after an invalid entry, which is allowed")
 	}
 	if v.tooSlow > 0 {
-		runs := display.Count(v.tooSlow, "run") + v.of
+		runs := display.Count(v.tooSlow, "run") + v.ofProgram
 		clauses = append(clauses, runs+" ended early at a slow call, a large snapshot or the end of the clock")
 	}
 	return clauses
