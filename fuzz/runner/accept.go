@@ -124,7 +124,7 @@ func (r *Result) CountAccepted(complete bool) string {
 
 	text := fmt.Sprintf("//lockstep:accept: %d of %s used", len(used),
 		display.Count(uint64(len(used)+len(unused)), "directive"))
-	if complete && !r.lacksJudge && len(unused) > 0 {
+	if complete && !r.lacksNativeVerdict && len(unused) > 0 {
 		var names []string
 		for _, d := range unused {
 			names = append(names, fmt.Sprintf("%q (%s)", d.Finding.String(), d.Place))
@@ -137,8 +137,8 @@ func (r *Result) CountAccepted(complete bool) string {
 	if r.Verdict == verdict.Violation {
 		r.Notes = append(r.Notes, "note: "+text)
 	} else {
-		r.onAccepted = Clauses(Sentence, text)
-		r.Conclude(r.Verdict, r.Clauses.And(r.onAccepted))
+		r.acceptedSentence = Clauses(Sentence, text)
+		r.Conclude(r.Verdict, r.Clauses.And(r.acceptedSentence))
 	}
 	return text
 }

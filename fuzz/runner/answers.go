@@ -40,7 +40,7 @@ type answer struct {
 // shouldKeepState reports whether the upgrade of a, which comes next, should change nothing, and that matters.
 func (r *Runner) shouldKeepState(a *App) bool {
 	c := r.Named(a.Name)
-	if r.only != nil && r.only.Problem != sequence.ProblemState || r.ReleaseOf(c) != a.Last || c.Outstanding > 0 {
+	if r.focus != nil && r.focus.Problem != sequence.ProblemState || r.ReleaseOf(c) != a.Last || c.Outstanding > 0 {
 		return false
 	}
 
@@ -57,7 +57,7 @@ func (r *Runner) recentStepsOf(a *App) []sequence.Step {
 
 // answersBefore returns the answers that the upgrade of a should keep.
 func (r *Runner) answersBefore(a *App) ([]answer, error) {
-	return r.askAll(r.queriesToCompare(a, r.recentStepsOf(a)))
+	return r.runQueries(r.queriesToCompare(a, r.recentStepsOf(a)))
 }
 
 // queriesToCompare returns the latest queries among the recent steps of a, and each query as the user who made the
@@ -145,17 +145,17 @@ func (r *Release) comparedQueries() []*Method {
 		return queries
 	}
 	for _, name := range r.Module.AllQueries() {
-		if m := r.ByName[name]; !isToolchains(name) && !m.withheld && !slices.Contains(r.properties(), m) {
+		if m := r.ByName[name]; !isToolchainExport(name) && !m.withheld && !slices.Contains(r.properties(), m) {
 			queries = append(queries, m)
 		}
 	}
 	return queries
 }
 
-// askAll asks the queries of list, and returns those that have a result within their fuel.
-func (r *Runner) askAll(list []answer) (answered []answer, err error) {
+// runQueries asks the queries of list, and returns those that have a result within their fuel.
+func (r *Runner) runQueries(list []answer) (answered []answer, err error) {
 	for _, a := range list {
-		if a.result, err = r.ask(a.method, a.query); err != nil && !errors.Is(err, ErrCutShort) {
+		if a.result, err = r.runQuery(a.method, a.query); err != nil && !errors.Is(err, ErrCutShort) {
 			return nil, err
 		}
 		if err == nil && a.result.Status != fsm.StatusOutOfFuel {
@@ -169,7 +169,7 @@ func (r *Runner) askAll(list []answer) (answered []answer, err error) {
 // That is no defect: an answer may follow map order, a declared loss, or the form in which a hook rebuilds a value.
 func (r *Runner) compareAnswers(a *App, before []answer) error {
 	for i, old := range before {
-		after, err := r.askAll(before[i : i+1])
+		after, err := r.runQueries(before[i : i+1])
 		if err != nil {
 			return err
 		}
@@ -178,7 +178,7 @@ func (r *Runner) compareAnswers(a *App, before []answer) error {
 		}
 		now := &after[0].result
 		if sameAnswer(&old.result, now) {
-			r.Stats.Centers[a.upgrades].compared = true
+			r.Stats.Centers[a.upgradeCenter].compared = true
 			continue
 		}
 
@@ -190,7 +190,7 @@ func (r *Runner) compareAnswers(a *App, before []answer) error {
 		if again.IsRandom {
 			continue
 		}
-		r.Stats.Centers[a.upgrades].compared = true
+		r.Stats.Centers[a.upgradeCenter].compared = true
 		r.report(&Counterexample{Key: Key{sequence.ProblemState, a.Name, old.method.Name},
 			subject: wording.Format("the answer of %s", wording.Method(old.method.String())), Fuel: now.Fuel,
 			reason: wording.Format("changes in an upgrade: %s", r.changeText(a, &old, now))})
@@ -201,7 +201,7 @@ func (r *Runner) compareAnswers(a *App, before []answer) error {
 // changeText describes how the answer to a query has changed, and the query.
 func (r *Runner) changeText(a *App, old *answer, now *fsm.Result) wording.Text {
 	if !a.IsGoPackage() {
-		was, is := difference(r.resultText(a, &old.result), r.resultText(a, now))
+		was, is := differingExcerpts(r.resultText(a, &old.result), r.resultText(a, now))
 		return wording.Format("from %s to %s, for %s with %s", was, is, r.UserName(old.query.Caller),
 			r.valueText(a.Name, old.query.Arg))
 	}
@@ -214,7 +214,7 @@ func (r *Runner) changeText(a *App, old *answer, now *fsm.Result) wording.Text {
 		return wording.Verbatim(p.WholeReply(old.query.Method, result.Reply))
 	}
 	before, after := text(&old.result), text(now)
-	was, is := difference(before.String(), after.String())
+	was, is := differingExcerpts(before.String(), after.String())
 	return wording.Format("from %s to %s, for %s", before.Edited(was), after.Edited(is),
 		p.Call(old.query.Method, old.query.Arg))
 }
@@ -239,8 +239,8 @@ func (r *Runner) resultText(a *App, result *fsm.Result) string {
 	return rawText(result.Reply)
 }
 
-// difference shortens two texts to the part where they begin to differ.
-func difference(a, b string) (string, string) {
+// differingExcerpts shortens two texts to the part where they begin to differ.
+func differingExcerpts(a, b string) (string, string) {
 	same := 0
 	for same < min(len(a), len(b)) && a[same] == b[same] {
 		same++

@@ -54,7 +54,7 @@ func TestSameAnswer(t *testing.T) {
 
 func TestDifferenceOfLongAnswers(t *testing.T) {
 	same := strings.Repeat("é", 200)
-	a, b := difference(same+"x1"+same, same+"x2"+same)
+	a, b := differingExcerpts(same+"x1"+same, same+"x2"+same)
 	want := func(digit string) string { return "…" + same[:20] + "x" + digit + same[:34] + "…" }
 	if got := []string{a, b}; !slices.Equal(got, []string{want("1"), want("2")}) {
 		t.Errorf("got %q", got)

@@ -62,7 +62,7 @@ func (f *Failure) rank() int {
 	case f.Field != nil && !f.Confirmed:
 		return math.MaxInt
 	case f.Field != nil:
-		return 2 + f.rowRank()
+		return 2 + f.fieldDiffRank()
 	case len(f.Generated) > 0:
 		return 1
 	}
@@ -80,7 +80,7 @@ func merged(failures []*Failure, explains func(earlier, f *Failure) bool) []*Fai
 		}
 
 		if f.Field != nil {
-			kept[i].joinRow(f)
+			kept[i].mergeFieldDiff(f)
 		}
 		for _, finding := range f.Findings {
 			// One common shape covers a finding, but the directive needs all.
@@ -111,7 +111,7 @@ func (f *Failure) Explains(other *Failure) bool {
 	case f.Key != "" && other.Key != "": // the native judge has told them apart
 		return false
 	case hasCauses && crossesEngines:
-		return beginAlike(strings.Fields(f.Cause), strings.Fields(other.Cause))
+		return mayBeSameStack(strings.Fields(f.Cause), strings.Fields(other.Cause))
 	case hasCauses:
 		return f.Cause == other.Cause
 	}
@@ -123,22 +123,22 @@ func (f *Failure) Explains(other *Failure) bool {
 	}
 	isNew := func(sign accept.Finding) bool {
 		return !slices.ContainsFunc(f.Findings, func(own accept.Finding) bool {
-			return own == sign || crossesEngines && overlap(own, sign)
+			return own == sign || crossesEngines && mayBeSameDefect(own, sign)
 		})
 	}
 	return !slices.ContainsFunc(signs, isNew)
 }
 
-// beginAlike reports whether two engines' lists of lines may be those of one stack. The engines keep different numbers
+// mayBeSameStack reports whether two engines' lists of lines may be those of one stack. The engines keep different numbers
 // of frames, and different parts of a file's path.
-func beginAlike(a, b []string) bool {
+func mayBeSameStack(a, b []string) bool {
 	n := min(len(a), len(b))
 	return slices.EqualFunc(a[:n], b[:n], func(x, y string) bool { return path.Base(x) == path.Base(y) })
 }
 
-// overlap reports whether two engines' findings may name one defect. They name fields to different depths, and a module
+// mayBeSameDefect reports whether two engines' findings may name one defect. They name fields to different depths, and a module
 // calls an overtaken entry a panic.
-func overlap(a, b accept.Finding) bool {
+func mayBeSameDefect(a, b accept.Finding) bool {
 	for _, f := range []*accept.Finding{&a, &b} {
 		if f.Check == accept.Overtaken {
 			f.Check = accept.Panic

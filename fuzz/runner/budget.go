@@ -17,8 +17,8 @@ const (
 
 	// An execution first runs with a reduced fuel limit, the allowance of its cost center (see budget). That starts at
 	// leastFuel, and grows to twice the most that an execution of the center has needed, up to mostFuel.
-	leastFuel = 10_000_000
-	mostFuel  = 300_000_000
+	minAllowance = 10_000_000
+	maxAllowance = 300_000_000
 	// The search limits how much time slow methods get. When one execution costs more work than usualWork, the
 	// difference is added to the excess of its cost center (see budget). The search avoids a center while its excess is
 	// over leastExcess and is also more than 1/excessShare of all other work.
@@ -26,7 +26,7 @@ const (
 	excessShare = 4
 	// upgradeShare is used in place of excessShare for the cost center of a canister's upgrades.
 	upgradeShare = 24
-	leastExcess  = 100_000_000
+	minExcess    = 100_000_000
 	// An execution that runs out of its reduced fuel limit is run again with the canister's real limit. Such a run can
 	// be slow, so the search must then spend CreditShare times its fuel on other executions before it allows the next
 	// one.
@@ -49,9 +49,9 @@ type budget struct {
 	// sets it only for selected upgrades, such as those after it has made the state large.
 	RetryFullFuel bool
 	centers       []center
-	// paidAt holds the value that work must reach before another execution may run with the real fuel limit: [0] for
+	// fullFuelAfter holds the value that work must reach before another execution may run with the real fuel limit: [0] for
 	// messages, [1] for upgrades. See CreditShare.
-	paidAt [2]uint64
+	fullFuelAfter [2]uint64
 	// Cut counts the executions that were undone because they were too slow for the budget (see ErrCutShort).
 	Cut uint64
 }
@@ -66,14 +66,14 @@ func (b *budget) Paused(i int) bool { return b.exceeds(i, excessShare) }
 func (b *budget) Excess(i int) uint64 { return b.centers[i].excess }
 
 // AllowFullFuel lets the next slow execution run with its real fuel limit, however recently another has.
-func (b *budget) AllowFullFuel() { b.paidAt = [2]uint64{} }
+func (b *budget) AllowFullFuel() { b.fullFuelAfter = [2]uint64{} }
 
 // UpgradesPaused is like paused for the upgrades of a.
-func (b *budget) UpgradesPaused(a *App) bool { return b.exceeds(a.upgrades, upgradeShare) }
+func (b *budget) UpgradesPaused(a *App) bool { return b.exceeds(a.upgradeCenter, upgradeShare) }
 
 func (b *budget) exceeds(i int, share uint64) bool {
 	excess := b.centers[i].excess
-	return b.Bounded && excess > leastExcess && excess*share > b.Work-excess
+	return b.Bounded && excess > minExcess && excess*share > b.Work-excess
 }
 
 // run performs one execution by calling do, and charges it to cost center i. do receives a fuel limit, where 0 means
@@ -81,12 +81,12 @@ func (b *budget) exceeds(i int, share uint64) bool {
 // allowance. If that is too little, run calls do again with 0, or returns ErrCutShort if the budget does not permit
 // another full execution yet.
 func (b *budget) run(i int, upgrade bool, do func(maxFuel uint64) (uint64, error)) error {
-	c, fixed, paidAt := &b.centers[i], uint64(StepWork), &b.paidAt[0]
+	c, fixed, paidAt := &b.centers[i], uint64(StepWork), &b.fullFuelAfter[0]
 	if upgrade {
-		fixed, paidAt = upgradeWork, &b.paidAt[1]
+		fixed, paidAt = upgradeWork, &b.fullFuelAfter[1]
 	}
 	if b.Bounded {
-		allowance := max(c.allowance, leastFuel)
+		allowance := max(c.allowance, minAllowance)
 		fuel, err := do(allowance)
 		if errors.Is(err, fsm.ErrMaxFuel) {
 			fuel = allowance
@@ -104,8 +104,8 @@ func (b *budget) run(i int, upgrade bool, do func(maxFuel uint64) (uint64, error
 	fuel, err := do(0)
 	b.Work += fixed + fuel
 	*paidAt = b.Work + CreditShare*fuel
-	if fuel <= mostFuel {
-		c.allowance = max(c.allowance, min(2*fuel, mostFuel))
+	if fuel <= maxAllowance {
+		c.allowance = max(c.allowance, min(2*fuel, maxAllowance))
 	}
 	return err
 }

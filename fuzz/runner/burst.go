@@ -39,8 +39,8 @@ type Burster struct {
 	// held counts the checks of each property, by cost center.
 	held     []uint64
 	refusals refusals
-	// words holds the step that calls each update in its module, by cost center (see metadata.BurstUpdate).
-	words []uint64
+	// selectors holds the step that calls each update in its module, by cost center (see metadata.BurstUpdate).
+	selectors []uint64
 
 	// These describe the running burst.
 	live      *fsm.Burst
@@ -60,11 +60,11 @@ type burstStep struct {
 // NewBurster returns a Burster that runs on r's machine.
 func (r *Runner) NewBurster() *Burster {
 	centers := r.Target.Centers
-	b := &Burster{r: r, refusals: newRefusals(r.Apps), words: make([]uint64, centers),
+	b := &Burster{r: r, refusals: newRefusals(r.Apps), selectors: make([]uint64, centers),
 		Calls: make([]uint64, centers), Succeeded: make([]uint64, centers), held: make([]uint64, centers)}
 	for _, a := range r.Apps {
 		for _, m := range a.Last.Methods {
-			b.words[m.Center] = metadata.BurstUpdate(m.Export)
+			b.selectors[m.Center] = metadata.BurstUpdate(m.Export)
 		}
 	}
 	return b
@@ -97,7 +97,7 @@ func (b *Burster) Begin(a *App) (ok bool, err error) {
 // allowance returns the fuel that the Runner would first try for one call of each method.
 func (b *Burster) allowance(methods ...*Method) (fuel uint64) {
 	for _, m := range methods {
-		fuel += max(b.r.centers[m.Center].allowance, leastFuel)
+		fuel += max(b.r.centers[m.Center].allowance, minAllowance)
 	}
 	return fuel
 }
@@ -111,7 +111,7 @@ func (b *Burster) Call(m *Method, s sequence.Step) error {
 		return nil
 	}
 
-	call := fsm.BurstCall{Word: b.words[m.Center], Arg: arg, Caller: s.Caller, MaxFuel: b.checkFuel + b.allowance(m)}
+	call := fsm.BurstCall{Word: b.selectors[m.Center], Arg: arg, Caller: s.Caller, MaxFuel: b.checkFuel + b.allowance(m)}
 	result, err := b.step(s, call)
 	if err != nil || b.Stop != "" {
 		return err
@@ -136,7 +136,7 @@ func (b *Burster) Wait(s sequence.Step) error {
 		return nil
 	}
 	b.r.Explorer.Wait(s.Number)
-	_, err := b.step(s, fsm.BurstCall{Word: metadata.BurstInvariants, MaxFuel: max(b.checkFuel, leastFuel)})
+	_, err := b.step(s, fsm.BurstCall{Word: metadata.BurstInvariants, MaxFuel: max(b.checkFuel, minAllowance)})
 	return err
 }
 
@@ -163,7 +163,7 @@ func (b *Burster) call(s sequence.Step, call fsm.BurstCall) (fsm.Result, error) 
 
 	if result.Status == fsm.StatusTrapped || result.Status == fsm.StatusOutOfFuel {
 		b.Stop = s.Canister + "." + s.Method + ": " + r.Stats.Masked(result.Text)
-		r.Stats.missing = cmp.Or(r.Stats.missing, callresult.Missing(result.Text)) // a replay may not reach it
+		r.Stats.missingFunction = cmp.Or(r.Stats.missingFunction, callresult.Missing(result.Text)) // a replay may not reach it
 	}
 	return result, err
 }

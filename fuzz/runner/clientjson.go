@@ -71,7 +71,7 @@ func (r *Runner) countedAs(s *sequence.Step, m *Method) *Method {
 
 // marshalFailure returns the failure for a trap that json.Marshal has caused, or nil for any other. A call that a real
 // client has made still counts as a trap, since that client has seen one.
-func (r *Runner) marshalFailure(c *fsm.ExploredCanister, at site, e ending) *Counterexample {
+func (r *Runner) marshalFailure(c *fsm.ExploredCanister, at site, e executionEnd) *Counterexample {
 	_, why, found := strings.Cut(e.text, codec.MarshalTrap)
 	isClients := codec.IsJSON(e.message) && !codec.WantsTypedReply(e.message)
 	if !e.trapped || !found || isClients {

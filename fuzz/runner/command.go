@@ -186,7 +186,7 @@ func (a *App) countsOf(m *Method, total *Stats) NamedCounts {
 
 // describeErrors completes n, which counts calls of m.
 func (a *App) describeErrors(m *Method, n *NamedCounts) {
-	n.progress = a.progressOf(m, &n.Counts)
+	n.refusal = a.summarizeRefusals(m, &n.Counts)
 	n.Why, n.Errors = display.OneLine(display.Shortened(n.Why)), n.errors.mostCommon(m, a.Interface)
 }
 
@@ -246,7 +246,7 @@ func (a *App) addUnknownCommands(r *Result, total *Stats) {
 			r.onlyGiven = append(r.onlyGiven, wording.Method(name))
 		}
 		if advice := a.Last.Commands[m.Name].Advice(name); advice != "" && len(m.Args) == 0 {
-			r.unknown = append(r.unknown, wording.Method(name))
+			r.unknownCommands = append(r.unknownCommands, wording.Method(name))
 			r.addNote(wording.Within(advice, wording.Method(name)))
 		}
 	}

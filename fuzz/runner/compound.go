@@ -39,10 +39,10 @@ func (r *Runner) applyCompound(s *sequence.Step) error {
 	return r.repeat(s)
 }
 
-// part applies s as one part of a compound step, which is a step that consists of several simple ones: a repeated call,
+// applyPart applies s as one part of a compound step, which is a step that consists of several simple ones: a repeated call,
 // an upgrade, or the draining of pending calls and timers. A part that does not apply to the current state is skipped
 // without an error.
-func (r *Runner) part(s sequence.Step, apply func(*sequence.Step) error) error {
+func (r *Runner) applyPart(s sequence.Step, apply func(*sequence.Step) error) error {
 	if r.Expand {
 		r.Labels++
 		s.Label, r.current, r.issued = r.Labels, r.Labels, r.issued[:0]
@@ -83,14 +83,14 @@ func (r *Runner) drain(done func() bool) error {
 		if i < 0 {
 			break
 		}
-		err := r.part(r.Flights[i].On(how), func(s *sequence.Step) error {
+		err := r.applyPart(r.Flights[i].On(how), func(s *sequence.Step) error {
 			if r.Ended != nil && r.Ended() {
 				return ErrCutShort
 			}
 			if err := r.deliverTo(i, s); err != nil {
 				return err
 			}
-			return r.stepped(s)
+			return r.finishStep(s)
 		})
 		if err != nil {
 			return err
@@ -111,7 +111,7 @@ func (r *Runner) repeat(s *sequence.Step) error {
 	once.Times, s.Inert = 0, false
 	for i := range s.Times {
 		refused := r.Refused
-		err := r.part(once, r.applySimple)
+		err := r.applyPart(once, r.applySimple)
 		if r.Refused > refused { // a replay would make the calls
 			return ErrSkipped
 		}
@@ -135,7 +135,7 @@ func (r *Runner) upgrade(s *sequence.Step) error {
 	if c := r.Named(s.Canister); a == nil || c == nil || len(c.Controllers) == 0 {
 		return ErrSkipped
 	}
-	if err := r.part(sequence.Step{Action: sequence.Start, Canister: a.Name}, r.applySimple); err != nil {
+	if err := r.applyPart(sequence.Step{Action: sequence.Start, Canister: a.Name}, r.applySimple); err != nil {
 		return err
 	}
 	idle := func() bool { c := r.Named(a.Name); return c == nil || c.Outstanding == 0 }
@@ -159,7 +159,7 @@ func (r *Runner) upgrade(s *sequence.Step) error {
 		if result.Status == fsm.StatusOutOfFuel {
 			f.reason = wording.Verbatim(outOfFuelReason + result.Text)
 		}
-		if r.refusesUnasked(a, again, &result) {
+		if r.isUnrequestedRefusal(a, again, &result) {
 			f.Key = Key{sequence.ProblemState, a.Name, refusedUpgrade}
 			f.reason = trapReason(refusedReason, result.Text)
 		}
@@ -171,7 +171,7 @@ func (r *Runner) upgrade(s *sequence.Step) error {
 			reason: wording.Format("uses %d of its %d units of fuel", result.Fuel, c.InstallFuel), Fuel: result.Fuel})
 	}
 	r.changed = append(r.changed, c.ID)
-	return r.stepped(s)
+	return r.finishStep(s)
 }
 
 func (a *App) upgradeSubject() wording.Text { return wording.Verbatim("the upgrade of " + a.Name) }
@@ -185,10 +185,10 @@ const (
 	refusedReason  = "is refused: "
 )
 
-// refusesUnasked reports whether a Go package has refused an upgrade that the search chose by itself. That is only a
+// isUnrequestedRefusal reports whether a Go package has refused an upgrade that the search chose by itself. That is only a
 // warning: the state is kept, and the user may never upgrade. again is set if the upgrade from an older version is
 // over.
-func (r *Runner) refusesUnasked(a *App, again bool, result *fsm.Result) bool {
+func (r *Runner) isUnrequestedRefusal(a *App, again bool, result *fsm.Result) bool {
 	asked := a.Old != nil && !again || a.UpgradeArg != nil || r.upgradeAsked
 	return !asked && a.IsGoPackage() && result.Status == fsm.StatusTrapped && gobuild.IsRefusal(result.Text)
 }
@@ -231,19 +231,19 @@ func (r *Runner) stopAndUpgrade(a *App) (result fsm.Result, err error) {
 	if msg.Arg == nil {
 		msg.Arg = a.Arg
 	}
-	if _, err := r.command(r.Named(a.Name), fsm.Message{Kind: fsm.KindStop}, 0); err != nil {
+	if _, err := r.sendLifecycle(r.Named(a.Name), fsm.Message{Kind: fsm.KindStop}, 0); err != nil {
 		return result, err
 	}
-	err = r.run(a.upgrades, true, func(maxFuel uint64) (_ uint64, err error) {
+	err = r.run(a.upgradeCenter, true, func(maxFuel uint64) (_ uint64, err error) {
 		c := r.Named(a.Name)
 		size := c.MemoryBytes // an upgrade reads all of it
-		result, err = r.command(c, msg, maxFuel)
+		result, err = r.sendLifecycle(c, msg, maxFuel)
 		return result.Fuel + size, err
 	})
 	if err != nil && !errors.Is(err, ErrCutShort) {
 		return result, err
 	}
-	_, startErr := r.command(r.Named(a.Name), fsm.Message{Kind: fsm.KindStart}, 0)
+	_, startErr := r.sendLifecycle(r.Named(a.Name), fsm.Message{Kind: fsm.KindStart}, 0)
 	if startErr != nil {
 		return result, startErr
 	}
@@ -256,7 +256,7 @@ func (r *Runner) stopAndUpgrade(a *App) (result fsm.Result, err error) {
 func (r *Runner) rest() error {
 	for i := 0; i < len(r.Canisters); i++ {
 		start := sequence.Step{Action: sequence.Start, Canister: r.Canisters[i].Name}
-		if err := r.part(start, r.applySimple); err != nil {
+		if err := r.applyPart(start, r.applySimple); err != nil {
 			return err
 		}
 	}
@@ -297,7 +297,7 @@ func (r *Runner) rest() error {
 			}
 			return r.verdict()
 		}
-		if err := r.part(sequence.Step{Action: sequence.Wait, Number: int64(wait)}, r.applySimple); err != nil {
+		if err := r.applyPart(sequence.Step{Action: sequence.Wait, Number: int64(wait)}, r.applySimple); err != nil {
 			return err
 		}
 	}
@@ -308,8 +308,8 @@ func (r *Runner) runTasks() error {
 	err := r.drainAll()
 	for i := 0; i < len(r.Canisters) && err == nil; i++ {
 		name := r.Canisters[i].Name
-		if err = r.part(sequence.Step{Action: sequence.Timer, Canister: name}, r.applySimple); err == nil {
-			err = r.part(sequence.Step{Action: sequence.Heartbeat, Canister: name}, r.applySimple)
+		if err = r.applyPart(sequence.Step{Action: sequence.Timer, Canister: name}, r.applySimple); err == nil {
+			err = r.applyPart(sequence.Step{Action: sequence.Heartbeat, Canister: name}, r.applySimple)
 		}
 	}
 	if err != nil {

@@ -27,7 +27,7 @@ func (f *Counterexample) markDefect(finding accept.Finding, place string) {
 }
 
 // judgeTrap marks f, which is the trap e, if it shows a defect. It reports whether a directive accepts that defect.
-func (r *Runner) judgeTrap(f *Counterexample, e ending) (isAccepted bool) {
+func (r *Runner) judgeTrap(f *Counterexample, e executionEnd) (isAccepted bool) {
 	// The defects of an older release are not those of the one under test.
 	a := r.App(f.canister)
 	if a == nil || e.method == nil || r.ReleaseOf(r.Named(a.Name)) != a.Last {
@@ -54,10 +54,10 @@ func (r *Runner) judgeTrap(f *Counterexample, e ending) (isAccepted bool) {
 
 // nilArguments reports whether a has received a nil pointer, up to the call that has ended in e. Nothing shows whether
 // the program has stored one, so every earlier update counts.
-func (r *Runner) nilArguments(a *App, e ending) (generated, given bool) {
+func (r *Runner) nilArguments(a *App, e executionEnd) (generated, given bool) {
 	note := func(release *Release, m *Method, message []byte) {
 		if release.rules.HasNil(m.Export, message) {
-			isGiven := r.isGiven(m, message)
+			isGiven := r.isGivenMessage(m, message)
 			generated, given = generated || !isGiven, given || isGiven
 		}
 	}
@@ -119,7 +119,7 @@ func (t *Target) WithoutNil(steps []sequence.Step, fill func(m *Method, arg []by
 
 		hasNil := func() bool {
 			message, _ := m.messageOf(&s)
-			return release.rules.HasNil(m.Export, message) && !t.isGiven(m, message)
+			return release.rules.HasNil(m.Export, message) && !t.isGivenMessage(m, message)
 		}
 		for i := 0; i < maxFilled && hasNil(); i++ {
 			s.Translation = nil

@@ -31,7 +31,7 @@ func TestAnOlderReleaseMayStoreAGeneratedNil(t *testing.T) {
 		for _, s := range steps {
 			r.Trace = r.Trace.Then(s)
 		}
-		generated, _ := r.nilArguments(a, ending{method: a.Last.ByName["owner"]})
+		generated, _ := r.nilArguments(a, executionEnd{method: a.Last.ByName["owner"]})
 		return generated
 	}
 	if !followsNil(steps) {

@@ -94,10 +94,10 @@ func (o *entryObserver) edgesOf(m *canister.Module) map[int]int {
 	return o.edges[m]
 }
 
-// answeredUpdate is like answered for an update that has received arg. It also counts an entry in its branches.
-func (r *Runner) answeredUpdate(m *Method, arg []byte, result *fsm.Result) bool {
+// recordUpdateResult is like answered for an update that has received arg. It also counts an entry in its branches.
+func (r *Runner) recordUpdateResult(m *Method, arg []byte, result *fsm.Result) bool {
 	if m.dispatch == nil {
-		return r.answered(m.Center, result)
+		return r.recordResult(m.Center, result)
 	}
 
 	s, way := r.Stats, r.entries
@@ -106,19 +106,19 @@ func (r *Runner) answeredUpdate(m *Method, arg []byte, result *fsm.Result) bool 
 
 	counts := &s.Centers[m.Center]
 	before := counts.Succeeded
-	passed := r.answered(m.Center, result)
+	passed := r.recordResult(m.Center, result)
 	succeeded := counts.Succeeded > before
 
-	counts.observed = counts.observed || way.observed
+	counts.branchesRecorded = counts.branchesRecorded || way.observed
 	for _, center := range way.entered {
 		s.tally(center, result)
 		if succeeded && m.form != nil && !m.form.Other {
-			s.Centers[center].inferred = true
+			s.Centers[center].formSucceeded = true
 		}
 	}
 
-	if succeeded && m.form == nil && len(r.accepted) < maxAccepted {
-		r.accepted[maphash.Bytes(acceptedSeed, arg)] = true
+	if succeeded && m.form == nil && len(r.succeededEntries) < maxSucceededEntries {
+		r.succeededEntries[maphash.Bytes(entryHashSeed, arg)] = true
 	}
 	return passed
 }
@@ -143,18 +143,18 @@ func isFailureReply(reply []byte, parts []candid.Part) bool {
 	return false
 }
 
-// maxAccepted limits Runner.accepted.
-const maxAccepted = 1 << 16
+// maxSucceededEntries limits Runner.accepted.
+const maxSucceededEntries = 1 << 16
 
-var acceptedSeed = maphash.MakeSeed()
+var entryHashSeed = maphash.MakeSeed()
 
-// isMadeUp reports whether arg is an entry for a raft.FSM that is probably no command: it has no inferred form, and has
+// isProbablyInvalid reports whether arg is an entry for a raft.FSM that is probably no command: it has no inferred form, and has
 // never succeeded. Many machines panic on such an entry by design, since it means a corrupt log.
-func (r *Runner) isMadeUp(m *Method, arg []byte) bool {
+func (r *Runner) isProbablyInvalid(m *Method, arg []byte) bool {
 	if !m.IsInvalid() && !r.App(m.Canister).Last.takesUnknownCommands(m) {
 		return false
 	}
-	return !r.accepted[maphash.Bytes(acceptedSeed, arg)]
+	return !r.succeededEntries[maphash.Bytes(entryHashSeed, arg)]
 }
 
 // maxPanickingKinds limits Runner.panicking.
@@ -175,17 +175,17 @@ func (r *Runner) excusesPanic(m *Method, arg []byte) bool {
 		return false
 	}
 	if m.form == nil || m.form.Other {
-		return r.isMadeUp(m, arg)
+		return r.isProbablyInvalid(m, arg)
 	}
 
 	hasPassed := func(kind *Method) bool { return r.Stats.Centers[kind.Center].Passed() > 0 }
-	r.panicking = slices.DeleteFunc(r.panicking, hasPassed)
-	if hasPassed(m) || slices.Contains(r.panicking, m) {
+	r.panickingKinds = slices.DeleteFunc(r.panickingKinds, hasPassed)
+	if hasPassed(m) || slices.Contains(r.panickingKinds, m) {
 		return false
 	}
-	if len(r.panicking) == maxPanickingKinds {
+	if len(r.panickingKinds) == maxPanickingKinds {
 		return true
 	}
-	r.panicking = append(r.panicking, m)
+	r.panickingKinds = append(r.panickingKinds, m)
 	return false
 }

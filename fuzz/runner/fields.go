@@ -12,7 +12,7 @@ import (
 // Queries show only a part of a state, so a Go package's fields are compared across an upgrade too. A search
 // leaves that out while it has taken more than 1/witnessShare of the work. It has its own account, and so changes the
 // course of no search.
-const witnessShare = 10
+const fieldCompareShare = 10
 
 // changedField begins the detail of such a failure's key, and changedReason its reason.
 const (
@@ -23,7 +23,7 @@ const (
 // memoryBefore returns the current state of a, which stays readable until the step ends. It returns nil unless a is a
 // Go package whose fields are to be compared.
 func (r *Runner) memoryBefore(a *App) *statesource.Canister {
-	overBudget := r.Bounded && r.only == nil && r.witnessWork*witnessShare > r.Work
+	overBudget := r.Bounded && r.focus == nil && r.fieldCompareWork*fieldCompareShare > r.Work
 	if !a.IsGoPackage() || overBudget {
 		return nil
 	}
@@ -39,13 +39,13 @@ func (r *Runner) compareFields(a *App, before *statesource.Canister, fuel uint64
 	if before == nil {
 		return nil
 	}
-	found, err := r.witness.Judge(before, r.memoryOf(a))
+	found, err := r.upgradeWitness.Judge(before, r.memoryOf(a))
 	if err != nil {
 		return err
 	}
-	r.witnessWork += found.Work
+	r.fieldCompareWork += found.Work
 
-	count := &r.Stats.Centers[a.upgrades]
+	count := &r.Stats.Centers[a.upgradeCenter]
 	count.compared = count.compared || found.Judged && len(found.NotCompared) == 0
 	count.notCompared = cmp.Or(count.notCompared, strings.Join(found.NotCompared, "; "))
 	count.inHook = cmp.Or(count.inHook, found.InHook)

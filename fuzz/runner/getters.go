@@ -64,7 +64,7 @@ func (r *Runner) isBroken(m *Method) (bool, error) {
 		}
 
 		q := fsm.Query{Canister: m.Canister, Method: m.Export, Arg: arg, Caller: r.Owner()}
-		switch result, err := r.Explorer.Query(q, mostFuel); {
+		switch result, err := r.Explorer.Query(q, maxAllowance); {
 		case errors.Is(err, fsm.ErrMaxFuel) || result.Status == fsm.StatusOutOfFuel:
 			return true, nil
 		case err != nil || result.Status != fsm.StatusTrapped:

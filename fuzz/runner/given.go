@@ -15,10 +15,10 @@ import (
 
 // addGivenFlags notes the entries of Config.Calls and Config.Messages for a, which is a raft.FSM.
 func (t *Target) addGivenFlags(a *App) {
-	a.given = map[string]bool{}
+	a.givenEntries = map[string]bool{}
 	for _, m := range t.givenMessages() {
 		if m.Canister == a.Name && m.Method == metadata.ApplyExport && m.Arg != nil {
-			a.given[string(m.Arg)] = true
+			a.givenEntries[string(m.Arg)] = true
 		}
 	}
 }
@@ -40,7 +40,7 @@ func (t *Target) AddGiven(s *sequence.Sequence) {
 	}
 	for _, step := range s.Steps {
 		if a, arg := t.entryOf(step); a != nil {
-			a.given[string(arg)] = true
+			a.givenEntries[string(arg)] = true
 		} else if a := t.App(step.Canister); a != nil && step.Action == sequence.Call {
 			a.addSavedArg(a.First.encoded(a.Last.encoded(step)).Arg)
 		}
@@ -72,7 +72,7 @@ func (t *Target) entryOf(s sequence.Step) (_ *App, arg []byte) {
 	return a, s.Arg
 }
 
-func (a *App) isGivenEntry(arg []byte) bool { return a.given[string(arg)] }
+func (a *App) isGivenEntry(arg []byte) bool { return a.givenEntries[string(arg)] }
 
 // IsGenerated reports whether a step gives a raft.FSM a generated entry.
 func (t *Target) IsGenerated(s sequence.Step) bool {

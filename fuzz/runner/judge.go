@@ -59,8 +59,8 @@ type judge struct {
 	// Wanted reports whether a failure ends the sequence. warn, if not nil, receives the others.
 	Wanted func(*Counterexample) bool
 	Warn   func(*Counterexample)
-	// only, if not nil, is the one failure that matters. Other invariants are not queried.
-	only *Key
+	// focus, if not nil, is the one failure that matters. Other invariants are not queried.
+	focus *Key
 
 	// changed lists the canisters whose state may have changed since their invariants were last checked. changedAll
 	// stands for all canisters.
@@ -201,10 +201,10 @@ var propertyArg = []byte(appproperty.Arg)
 func (r *Runner) check(p *Method, problem sequence.Problem) (*Counterexample, error) {
 	k, count := Key{problem, p.Canister, p.Name}, &r.Stats.Centers[p.Center]
 	query := fsm.Query{Canister: p.Canister, Method: p.Name, Arg: propertyArg, Caller: r.Owner()}
-	if r.only != nil && *r.only == slowKey(p) {
+	if r.focus != nil && *r.focus == slowKey(p) {
 		return nil, r.checkSpeed(p, query)
 	}
-	if r.only != nil && *r.only != k && problem != sequence.ProblemAtRest {
+	if r.focus != nil && *r.focus != k && problem != sequence.ProblemAtRest {
 		return nil, nil
 	}
 
@@ -218,7 +218,7 @@ func (r *Runner) check(p *Method, problem sequence.Problem) (*Counterexample, er
 		return nil, nil
 	}
 
-	result, err := r.ask(p, query)
+	result, err := r.runQuery(p, query)
 	if err != nil && !errors.Is(err, ErrCutShort) {
 		return nil, err
 	}
@@ -302,7 +302,7 @@ func (r *Runner) observe(x *fsm.Execution, from *Flight) {
 	}
 
 	if o.Status == canister.Trapped && r.excusesPanic(from.update, from.message) {
-		r.Stats.Centers[from.center].excused++
+		r.Stats.Centers[from.center].excusedPanics++
 		return
 	}
 	if o.Status == canister.Trapped && r.acceptsTrap(from.update, from.message, o.Text) {
@@ -310,15 +310,15 @@ func (r *Runner) observe(x *fsm.Execution, from *Flight) {
 	}
 	if o.Status == canister.Trapped && from.update != nil {
 		count := &r.Stats.Centers[from.center]
-		count.panicked++
+		count.reportedPanics++
 		if count.unsetField == "" {
 			count.unsetField = r.UnsetField(c.Name, &fsm.Result{Status: fsm.StatusTrapped, Text: o.Text})
 		}
 	}
 	if o.Status == canister.Trapped || o.Fuel > c.Fuel/2 {
-		at := site{text: place(c.Name, x, from.Canister+"."+from.method),
-			key: place(r.groupOf(c.Name), x, r.groupOf(from.Canister)+"."+from.method)}
-		r.observeEnd(c, at, ending{trapped: o.Status == canister.Trapped, fuel: o.Fuel, text: o.Text,
+		at := site{text: entryPointText(c.Name, x, from.Canister+"."+from.method),
+			key: entryPointText(r.groupOf(c.Name), x, r.groupOf(from.Canister)+"."+from.method)}
+		r.observeEnd(c, at, executionEnd{trapped: o.Status == canister.Trapped, fuel: o.Fuel, text: o.Text,
 			method: from.update, message: from.message})
 	}
 }
@@ -337,9 +337,9 @@ func (w oneWay) ignores(x *fsm.Execution) bool {
 	return w.reply && x.Entry == canister.EntryReply || w.reject && x.Entry == canister.EntryReject
 }
 
-// place describes the entry point that an execution ran, for messages: "app.transfer", or "the timer of app".
+// entryPointText describes the entry point that an execution ran, for messages: "app.transfer", or "the timer of app".
 // callee is the method whose response a callback handles.
-func place(name string, x *fsm.Execution, callee string) string {
+func entryPointText(name string, x *fsm.Execution, callee string) string {
 	switch x.Entry {
 	case canister.EntryUpdate:
 		return name + "." + x.Method
@@ -358,8 +358,8 @@ func place(name string, x *fsm.Execution, callee string) string {
 // site is an entry point, as text for messages and as a key that is the same for all canisters of a group.
 type site struct{ text, key string }
 
-// ending holds the parts of an execution's outcome that can cause warnings.
-type ending struct {
+// executionEnd holds the parts of an execution's outcome that can cause warnings.
+type executionEnd struct {
 	trapped bool
 	fuel    uint64
 	text    string
@@ -369,7 +369,7 @@ type ending struct {
 }
 
 // observeEnd warns of a trap, or of an execution that has used more than half of its fuel.
-func (r *Runner) observeEnd(c *fsm.ExploredCanister, at site, e ending) {
+func (r *Runner) observeEnd(c *fsm.ExploredCanister, at site, e executionEnd) {
 	if e.trapped {
 		r.observeTrap(c, at, e)
 	}
@@ -383,7 +383,7 @@ func (r *Runner) observeEnd(c *fsm.ExploredCanister, at site, e ending) {
 	}
 }
 
-func (r *Runner) observeTrap(c *fsm.ExploredCanister, at site, e ending) {
+func (r *Runner) observeTrap(c *fsm.ExploredCanister, at site, e executionEnd) {
 	f := r.marshalFailure(c, at, e)
 	if f == nil {
 		key := Key{sequence.ProblemTrap, r.groupOf(c.Name), at.key + ": " + r.Stats.Masked(e.text)}
@@ -405,7 +405,7 @@ func trapReason(words, trap string) wording.Text {
 // Focus makes the failure with the key k the only one that matters. It ends the sequence, no other is reported, and
 // an upgrade may use its full fuel.
 func (r *Runner) Focus(k Key) {
-	r.only = &k
+	r.focus = &k
 	r.Warn = nil
 	r.Wanted = func(f *Counterexample) bool { return f.Key == k }
 	r.RetryFullFuel = true

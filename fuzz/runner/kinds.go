@@ -22,7 +22,7 @@ const namedKinds = 12
 // those. It takes the widest choice for the branches if only that lets the search pass.
 func (a *App) useBranches(m *Method, n *NamedCounts, total *Stats, needsAllKinds bool) {
 	d := m.dispatch
-	if d == nil || !n.observed {
+	if d == nil || !n.branchesRecorded {
 		return
 	}
 
@@ -56,7 +56,7 @@ func (a *App) chooseKinds(m *Method, n *NamedCounts, branches NamedCounts) {
 
 	// Entries from recordings or from the user may succeed where no form does. And a form seems to succeed if Apply
 	// returns nil before its dispatch, as for an unknown session.
-	onlyOthers := func(branch NamedCounts) bool { return branch.Succeeded > 0 && !branch.inferred }
+	onlyOthers := func(branch NamedCounts) bool { return branch.Succeeded > 0 && !branch.formSucceeded }
 	missedForms, _ := n.missedKinds()
 	missedBranches, _ := branches.missedKinds()
 	complete := len(n.Commands) >= len(branches.Commands) && a.Last.Commands[m.Name].Unknown == ""
@@ -174,15 +174,15 @@ func (a *App) addEntryNotes(r *Result, c *CanisterResult) {
 	if !allInferred && !apply.byBranch {
 		r.fsmGaps = r.fsmGaps.But("the kinds of command of %s could not be counted", title)
 	}
-	if apply.panicked > 0 {
+	if apply.reportedPanics > 0 {
 		r.fsmGaps = r.fsmGaps.But("%s panicked or blocked in %s, which would stop your replicas",
-			title, display.Count(apply.panicked, "call"))
+			title, display.Count(apply.reportedPanics, "call"))
 	}
 	if apply.unsetField != "" {
 		r.fsmGaps = r.fsmGaps.But("%s", metadata.UnsetCaveat(apply.unsetField))
 	}
-	if apply.excused > 0 {
+	if apply.excusedPanics > 0 {
 		r.addNote(wording.Format("%s panicked in %s whose entries were probably invalid.",
-			title, display.Count(apply.excused, "call")))
+			title, display.Count(apply.excusedPanics, "call")))
 	}
 }

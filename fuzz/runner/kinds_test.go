@@ -24,7 +24,7 @@ func TestEitherGuessAtKindsSuffices(t *testing.T) {
 		for _, center := range c.succeeded {
 			total.Centers[center].Succeeded = 1
 		}
-		n := &NamedCounts{observed: true}
+		n := &NamedCounts{branchesRecorded: true}
 		a.useBranches(&Method{dispatch: d}, n, total, false)
 		if len(n.Commands) != c.kinds || n.missesMostKinds() != c.tooFew {
 			t.Errorf("%+v: got %d kinds, too few: %t", c, len(n.Commands), n.missesMostKinds())

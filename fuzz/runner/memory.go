@@ -12,10 +12,10 @@ import (
 // than a threshold in total. Garbage also accumulates until the collector runs, so the threshold depends on the
 // language.
 const (
-	leastRepetitions = 1000
-	leakBytes        = 256 << 10
-	collectedBytes   = 32 << 20  // the threshold for Go and AssemblyScript
-	motokoBytes      = 192 << 20 // the threshold for Motoko, whose collector first runs after 64 MiB
+	minRepetitions = 1000
+	leakBytes      = 256 << 10
+	collectedBytes = 32 << 20  // the threshold for Go and AssemblyScript
+	motokoBytes    = 192 << 20 // the threshold for Motoko, whose collector first runs after 64 MiB
 )
 
 // memoryWatch follows the size of the called canister during a repeated call.
@@ -43,7 +43,7 @@ func (w *memoryWatch) sample(done int) {
 // failure that ends the sequence, if any.
 func (w *memoryWatch) verdict() error {
 	c := w.r.Named(w.step.Canister)
-	if w.step.Times < leastRepetitions || len(w.sizes) < 5 || c == nil {
+	if w.step.Times < minRepetitions || len(w.sizes) < 5 || c == nil {
 		return nil
 	}
 	for i := range 4 {

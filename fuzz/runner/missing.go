@@ -10,7 +10,7 @@ import (
 // result undecided instead.
 func (r *Runner) report(f *Counterexample) {
 	if missing := callresult.Missing(f.reason.String()); missing != "" {
-		r.Stats.missing = cmp.Or(r.Stats.missing, missing)
+		r.Stats.missingFunction = cmp.Or(r.Stats.missingFunction, missing)
 		return
 	}
 	r.judge.report(f)

@@ -186,7 +186,7 @@ func (n *narrator) effects(s *sequence.Step, executions []fsm.Execution, replies
 	return strings.Join(clauses, " and ")
 }
 
-func clause(joint, text string) string {
+func prefixIfAny(joint, text string) string {
 	if text == "" {
 		return ""
 	}
@@ -219,7 +219,7 @@ func (n *narrator) called(s *sequence.Step, result *fsm.StepResult) {
 	if r.Status != fsm.StatusPending {
 		arrows = append(arrows, n.answer(s.Canister, user, s.Method, r))
 	}
-	n.emit(user+" calls "+n.callText(s.Canister, s.Method, s.Arg)+cyclesText(s)+clause(", which ", effects),
+	n.emit(user+" calls "+n.callText(s.Canister, s.Method, s.Arg)+cyclesText(s)+prefixIfAny(", which ", effects),
 		arrows...)
 }
 
@@ -259,7 +259,7 @@ func (n *narrator) delivered(s *sequence.Step, d delivery) {
 		if r := &d.after.Response; len(d.result.Executions) == 0 && r.Status == fsm.StatusRejected {
 			text = name + " is rejected: " + display.Shortened(rejects.Brief(r.Text))
 		}
-		text, effects = text+clause(" and ", effects), ""
+		text, effects = text+prefixIfAny(" and ", effects), ""
 		arrow = Arrow{caller, d.Canister, n.callLabel(d.Canister, d.method, d.arg), "call"}
 	case sequence.Return:
 		text = name + " returns " + n.replyText(d.Canister, d.method, response.Reply)
@@ -288,13 +288,13 @@ func (n *narrator) delivered(s *sequence.Step, d delivery) {
 			arrows = append(arrows, n.answer(caller, d.user, "", r))
 		}
 	}
-	n.emit(text+clause("; "+caller+" then ", effects), arrows...)
+	n.emit(text+prefixIfAny("; "+caller+" then ", effects), arrows...)
 }
 
 func (n *narrator) ranTask(s *sequence.Step, result *fsm.StepResult) {
 	if n != nil {
 		task := s.Action.String()
-		n.emit("the "+task+" of "+s.Canister+" runs"+clause(" and ", n.effects(s, result.Executions, false)),
+		n.emit("the "+task+" of "+s.Canister+" runs"+prefixIfAny(" and ", n.effects(s, result.Executions, false)),
 			Arrow{s.Canister, s.Canister, task, "note"})
 	}
 }

@@ -17,14 +17,14 @@ func (r *Result) AddNativeRun(sentence Summary, tested []string) {
 			r.fsmGaps = slices.Delete(r.fsmGaps, i, i+1)
 		}
 	}
-	r.onNativeRuns = r.onNativeRuns.And(sentence.As(Sentence))
+	r.nativeRunSentences = r.nativeRunSentences.And(sentence.As(Sentence))
 	r.extendPass(sentence.As(Sentence))
 }
 
 // AddUntried adds a clause about the checks of a native judge that has no verdict. It is a caveat of a result that
 // held, and a note of any other.
 func (r *Result) AddUntried(clause string) {
-	r.lacksJudge = true
+	r.lacksNativeVerdict = true
 	r.AddNotice(clause)
 	r.fsmGaps = r.fsmGaps.But("%s", clause)
 	r.extendPass(Clauses(Sentence, clause))

@@ -27,8 +27,8 @@ type Path struct {
 	Depth int
 }
 
-// attempts records how far the refused calls of a method have got.
-type attempts struct {
+// refusalPaths records how far the refused calls of a method have got.
+type refusalPaths struct {
 	paths []uint64
 	// furthest is the result of the call with the greatest depth, and kind its Stats.errorKind.
 	furthest fsm.Result
@@ -36,7 +36,7 @@ type attempts struct {
 	depth    int
 }
 
-func (a *attempts) add(p Path, kind []byte, r *fsm.Result) {
+func (a *refusalPaths) add(p Path, kind []byte, r *fsm.Result) {
 	if p.Depth == 0 {
 		return
 	}
@@ -50,30 +50,30 @@ func (a *attempts) add(p Path, kind []byte, r *fsm.Result) {
 	}
 }
 
-func (a *attempts) merge(other *attempts) {
+func (a *refusalPaths) merge(other *refusalPaths) {
 	for _, id := range other.paths {
 		a.add(Path{ID: id, Depth: other.depth}, []byte(other.kind), &other.furthest)
 	}
 }
 
-// progress summarizes the refusals of a method.
-type progress struct {
+// refusalSummary summarizes the refusals of a method.
+type refusalSummary struct {
 	// ways counts the ways in which it was refused. kind and text describe the error at which it is stuck.
 	ways       int
 	kind, text string
 }
 
-// progressOf returns the progress of m, given its counts. Only Go packages have paths. In other modules, the kinds of
+// summarizeRefusals returns the progress of m, given its counts. Only Go packages have paths. In other modules, the kinds of
 // errors stand for them.
-func (a *App) progressOf(m *Method, c *Counts) progress {
-	if at := &c.attempts; len(at.paths) > 0 {
-		return progress{ways: len(at.paths), kind: at.kind, text: errorResultText(m, a.Interface, &at.furthest)}
+func (a *App) summarizeRefusals(m *Method, c *Counts) refusalSummary {
+	if at := &c.refusalPaths; len(at.paths) > 0 {
+		return refusalSummary{ways: len(at.paths), kind: at.kind, text: errorResultText(m, a.Interface, &at.furthest)}
 	}
 	if len(c.errors) == 0 {
-		return progress{}
+		return refusalSummary{}
 	}
 	e := slices.MaxFunc(c.errors, func(x, y errorTally) int { return cmp.Compare(x.calls, y.calls) })
-	return progress{ways: len(c.errors), kind: e.kind, text: errorResultText(m, a.Interface, &e.first)}
+	return refusalSummary{ways: len(c.errors), kind: e.kind, text: errorResultText(m, a.Interface, &e.first)}
 }
 
 // obstacle returns the index of the update that the others probably wait for, among methods that never succeeded. It
@@ -81,13 +81,13 @@ func (a *App) progressOf(m *Method, c *Counts) progress {
 func obstacle(failing []NamedCounts) int {
 	best, highest, lowest := -1, 0, maxRefusalPaths
 	for i, m := range failing {
-		if m.Query || m.progress.ways == 0 {
+		if m.Query || m.refusal.ways == 0 {
 			continue
 		}
 
-		score := m.progress.ways
+		score := m.refusal.ways
 		stuckAlike := func(other NamedCounts) bool {
-			return other.Name != m.Name && other.progress.ways == 1 && other.progress.kind == m.progress.kind
+			return other.Name != m.Name && other.refusal.ways == 1 && other.refusal.kind == m.refusal.kind
 		}
 		if slices.ContainsFunc(failing, stuckAlike) {
 			score = 0

@@ -30,7 +30,7 @@ func TestAdviceNamesTheObstacle(t *testing.T) {
 				worker, total := NewStats(target), NewStats(target)
 				for i, text := range words[1:] {
 					worker.LastPath = func() Path { return Path{ID: uint64(i), Depth: i + 1} }
-					worker.answered(0, &fsm.Result{Status: fsm.StatusRejected, Text: text})
+					worker.recordResult(0, &fsm.Result{Status: fsm.StatusRejected, Text: text})
 				}
 				total.Add(worker)
 				c.Methods = append(c.Methods, app.countsOf(&Method{Name: words[0]}, total))

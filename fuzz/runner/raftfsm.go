@@ -28,33 +28,33 @@ func (t *Target) addFSM(a *App) {
 	}
 }
 
-// judgesByDefault reports whether k is a raft.FSM that can have twins.
-func (c *Config) judgesByDefault(k *Canister) bool {
+// hasTwinsByDefault reports whether k is a raft.FSM that can have twins.
+func (c *Config) hasTwinsByDefault(k *Canister) bool {
 	return c.Restore == nil && gostate.FSMOf(k.Wasm) != nil &&
 		gostate.CustomSections(k.Wasm)[metadata.TwinsSection] != nil
 }
 
-// searchesPair reports whether k is an ordinary package whose own Snapshot and Restore a search can judge.
-func (c *Config) searchesPair(k *Canister) bool {
+// checksSnapshotPair reports whether k is an ordinary package whose own Snapshot and Restore a search can judge.
+func (c *Config) checksSnapshotPair(k *Canister) bool {
 	twins := metadata.ParseTwins(gostate.CustomSections(k.Wasm)[metadata.TwinsSection])
 	return c.Restore == nil && twins != nil && twins.Pair && len(twins.Hidden) == 0 && gostate.FSMOf(k.Wasm) == nil
 }
 
 // UsesTwins reports whether twins judge at least one canister in a search.
 func (c *Config) UsesTwins() bool {
-	return c.RequiresTwins() || slices.ContainsFunc(c.Canisters, func(k Canister) bool { return c.searchesPair(&k) })
+	return c.RequiresTwins() || slices.ContainsFunc(c.Canisters, func(k Canister) bool { return c.checksSnapshotPair(&k) })
 }
 
 // RequiresTwins is like UsesTwins, but counts only the checks of Target.Requires.
 func (c *Config) RequiresTwins() bool {
 	return slices.ContainsFunc(c.FailOn, sequence.Problem.NeedsTwins) ||
-		slices.ContainsFunc(c.Canisters, func(k Canister) bool { return c.judgesByDefault(&k) })
+		slices.ContainsFunc(c.Canisters, func(k Canister) bool { return c.hasTwinsByDefault(&k) })
 }
 
 // FailsOn reports whether the warning p is a violation in a search of the named canister.
 func (t *Target) FailsOn(canister string, p sequence.Problem) bool {
 	a := t.App(canister)
-	return t.Requires(canister, p) || (p == sequence.ProblemSnapshots && a != nil && a.searchesPair)
+	return t.Requires(canister, p) || (p == sequence.ProblemSnapshots && a != nil && a.checksSnapshotPair)
 }
 
 // Requires is like FailsOn, but only for Config.FailOn and the defaults of a raft.FSM. Such a check also judges saved

@@ -16,7 +16,7 @@ func (a *App) ChoosesEntries() bool {
 // bytes would only test its decoder. It must be called before the target has runners.
 func (a *App) UseRecorded(args [][]byte) {
 	for _, arg := range args {
-		a.given[string(arg)] = true
+		a.givenEntries[string(arg)] = true
 	}
 
 	for _, r := range []*Release{a.First, a.Last} {

@@ -15,8 +15,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// replayed is the outcome of one sequence on a new machine.
-type replayed struct {
+// replayOutcome is the outcome of one sequence on a new machine.
+type replayOutcome struct {
 	failure  *Counterexample // nil if nothing has failed
 	events   []Event
 	account  Account
@@ -46,10 +46,10 @@ func (t *Target) newNarratedRunner(engine *canister.Engine) (*Runner, error) {
 // calls and timers to check the at_rest_* properties. If only is not nil, it ignores all failures but the one with that
 // key.
 func (t *Target) replay(ctx context.Context, engine *canister.Engine, s *sequence.Sequence,
-	only *Key) (_ replayed, err error) {
+	only *Key) (_ replayOutcome, err error) {
 	r, err := t.newNarratedRunner(engine)
 	if err != nil {
-		return replayed{}, err
+		return replayOutcome{}, err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
 
@@ -67,9 +67,9 @@ func (t *Target) failsReplay(s *sequence.Sequence, f *Counterexample) bool {
 }
 
 // replayOn is replay on a new narrated runner whose Wanted is set.
-func (t *Target) replayOn(ctx context.Context, r *Runner, s *sequence.Sequence, only *Key) (out replayed, err error) {
+func (t *Target) replayOn(ctx context.Context, r *Runner, s *sequence.Sequence, only *Key) (out replayOutcome, err error) {
 	n := r.narrator
-	r.only, r.selfCalls = only, r.selfCalls || s.SelfCalls
+	r.focus, r.selfCalls = only, r.selfCalls || s.SelfCalls
 	r.Ended = func() bool { return ctx.Err() != nil }
 	err = r.Begin()
 	steps := append(slices.Clip(s.Steps), sequence.Step{Action: sequence.Rest})
@@ -111,7 +111,7 @@ func (t *Target) replayOn(ctx context.Context, r *Runner, s *sequence.Sequence, 
 // unanswered returns the properties that could not be checked in the final state of a replay: those whose query gave no
 // answer, and the at_rest_* properties if inter-canister calls were still outstanding. It returns nil if the replay
 // found a failure.
-func (t *Target) unanswered(out *replayed) (names []string) {
+func (t *Target) unanswered(out *replayOutcome) (names []string) {
 	for _, a := range t.Apps {
 		for _, p := range a.Last.properties() {
 			restless := out.unfinished && slices.Contains(a.Last.atRest, p)
@@ -159,7 +159,7 @@ func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*R
 }
 
 // violationOf describes the failure of a replay of s.
-func (t *Target) violationOf(s *sequence.Sequence, out *replayed) *Failure {
+func (t *Target) violationOf(s *sequence.Sequence, out *replayOutcome) *Failure {
 	f := t.Describe(out.failure)
 	f.File, f.Events, f.Account, f.Confirmed = s.Name, out.events, out.account, true
 	return f
@@ -181,14 +181,14 @@ func (t *Target) Judge(ctx context.Context, engine *canister.Engine, s *sequence
 }
 
 // gapOf returns the reason why a replay of s without a failure was not judged to its end, or "".
-func (t *Target) gapOf(s *sequence.Sequence, out *replayed) string {
+func (t *Target) gapOf(s *sequence.Sequence, out *replayOutcome) string {
 	switch unanswered := t.unanswered(out); {
 	case s.Missing != "":
 		return "it " + callsMissing(s.Missing)
 	case out.outOfTime:
 		return "it " + outOfTime
-	case out.stats.missing != "":
-		return out.stats.missing
+	case out.stats.missingFunction != "":
+		return out.stats.missingFunction
 	case out.skipped > 0 && out.skipped == len(s.Steps):
 		return "no step applied"
 	case len(unanswered) > 0:

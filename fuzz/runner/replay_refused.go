@@ -14,7 +14,7 @@ import (
 
 // noteRefusal records that the call or upgrade with the given cost center has not succeeded. step is the one in which
 // the result has arrived.
-func (out *replayed) noteRefusal(t *Target, step, center int, result *fsm.Result) {
+func (out *replayOutcome) noteRefusal(t *Target, step, center int, result *fsm.Result) {
 	if len(out.refused) == 0 {
 		out.firstRefusal = t.refusalText(center, result)
 	}
@@ -26,7 +26,7 @@ func (out *replayed) noteRefusal(t *Target, step, center int, result *fsm.Result
 // refusalText names the method or upgrade with the given cost center, and its result.
 func (t *Target) refusalText(center int, result *fsm.Result) wording.Text {
 	for _, a := range t.Apps {
-		if a.upgrades == center {
+		if a.upgradeCenter == center {
 			return a.upgradeSubject()
 		}
 		for _, release := range []*Release{a.First, a.Last} {

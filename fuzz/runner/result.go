@@ -76,17 +76,17 @@ type Result struct {
 	// Accepted has the directives //lockstep:accept of each Go package.
 	Accepted []*accept.Set `json:"-"`
 
-	notes     wording.Book   // the parts of Notes
-	leftOut   []string       // the methods of Go packages that no message can call
-	uncalled  []wording.Text // the methods for Go values, and Snapshot and Restore unless these were tested
-	unknown   []wording.Text // the methods whose commands have a type that was not found
-	onlyGiven []wording.Text // the methods that accepted the user's commands, but no generated one
-	fsmGaps   Summary        // a caveat for each part of a raft.FSM that was not judged
+	notes           wording.Book   // the parts of Notes
+	leftOut         []string       // the methods of Go packages that no message can call
+	uncalled        []wording.Text // the methods for Go values, and Snapshot and Restore unless these were tested
+	unknownCommands []wording.Text // the methods whose commands have a type that was not found
+	onlyGiven       []wording.Text // the methods that accepted the user's commands, but no generated one
+	fsmGaps         Summary        // a caveat for each part of a raft.FSM that was not judged
 
 	// These are the sentences of AddTwinSummary, AddNativeRun and CountAccepted.
-	onTwins, onNativeRuns, onAccepted Summary
-	notices                           []string // see NativeRunNotice
-	lacksJudge                        bool     // a native judge has no verdict
+	twinSentences, nativeRunSentences, acceptedSentence Summary
+	notices                                             []string // see NativeRunNotice
+	lacksNativeVerdict                                  bool     // a native judge has no verdict
 
 	// Outline is the advice for a lockstepFSM, if the search has called only the server around a machine. Its lines come
 	// from the module, and need escaping.
@@ -233,7 +233,7 @@ type Failure struct {
 
 	subject, reason wording.Text // the parts of Subject and Reason
 	goLines         []string     // see Target.goLines
-	joined          []*Failure   // the rows of other checks that Arrange has merged into this one
+	mergedDiffs     []*Failure   // the rows of other checks that Arrange has merged into this one
 }
 
 // Replay describes one replayed file.
@@ -310,7 +310,7 @@ type NamedCounts struct {
 
 	// invalidPassed is the part of Passed that had invalid bytes or an unknown kind of command.
 	invalidPassed uint64
-	progress      progress
+	refusal       refusalSummary
 	// byBranch is set if Commands are the branches of the Apply of a raft.FSM.
 	byBranch bool
 }

@@ -98,22 +98,22 @@ type Runner struct {
 	collectAt uint64
 	Pages     uint64
 
-	// witness compares fields across upgrades, and witnessWork is what that has cost.
-	witness     defect.UpgradeWitness
-	witnessWork uint64
+	// upgradeWitness compares fields across upgrades, and witnessWork is what that has cost.
+	upgradeWitness   defect.UpgradeWitness
+	fieldCompareWork uint64
 
 	// entries follows the entries of a raft.FSM. accepted has the hashes of those that succeeded without having a form.
-	entries  *entryObserver
-	accepted map[uint64]bool
-	// panicking has the kinds of command that have never succeeded, and whose panics give warnings.
-	panicking []*Method
+	entries          *entryObserver
+	succeededEntries map[uint64]bool
+	// panickingKinds has the kinds of command that have never succeeded, and whose panics give warnings.
+	panickingKinds []*Method
 
 	Watch    Watch
 	Stats    *Stats
 	narrator *narrator // nil unless the steps are to be described
 
-	// creations has the machines whose creation may have left a field nil, by their names.
-	creations map[string]*creation
+	// guessedMachines has the machines whose creation may have left a field nil, by their names.
+	guessedMachines map[string]*guessedMachine
 }
 
 // MaxSavedPages is the limit that users of a runner keep for the memory pages of their saved states: 256 MiB.
@@ -133,11 +133,11 @@ func (t *Target) NewRunner(cfg fsm.Config) (*Runner, error) {
 		return nil, err
 	}
 	r := &Runner{Target: t, engine: cfg.Engine, machine: m, Explorer: fsm.NewExplorer(m),
-		selfCalls: t.Config.SelfCalls, Stats: NewStats(t), entries: entries, accepted: map[uint64]bool{}}
+		selfCalls: t.Config.SelfCalls, Stats: NewStats(t), entries: entries, succeededEntries: map[uint64]bool{}}
 	if t.Config.Outcalls != nil {
 		r.Explorer.AnswerOutcalls(r.respond)
 	}
-	r.witness.Private = t.Config.Private != ""
+	r.upgradeWitness.Private = t.Config.Private != ""
 	r.budget.centers = make([]center, t.Centers)
 	r.Payments = make([]Payments, t.Centers)
 	r.judge.Wanted = func(*Counterexample) bool { return false }
@@ -152,7 +152,7 @@ func (t *Target) NewRunner(cfg fsm.Config) (*Runner, error) {
 		return nil, errors.Join(err, m.Close())
 	}
 	r.First, r.Executed = r.Save(), 0
-	r.keepCreations()
+	r.saveGuessedMachines()
 	return r, nil
 }
 
@@ -258,14 +258,14 @@ func (r *Runner) applySimple(s *sequence.Step) (err error) {
 	if err != nil {
 		return err
 	}
-	return r.stepped(s)
+	return r.finishStep(s)
 }
 
-// stepped does the bookkeeping after a simple step: it counts the step, charges for new pages, frees unused ones if
+// finishStep does the bookkeeping after a simple step: it counts the step, charges for new pages, frees unused ones if
 // that is due, and checks the invariants.
-func (r *Runner) stepped(s *sequence.Step) error {
+func (r *Runner) finishStep(s *sequence.Step) error {
 	r.Executed++
-	r.Stats.count(s)
+	r.Stats.countFaults(s)
 
 	pages := r.Explorer.Pages()
 	r.Work += (pages - min(pages, r.Pages)) * PageWork
@@ -333,7 +333,7 @@ func (r *Runner) execute(s *sequence.Step, from Flight, do explorerStep) (result
 
 	r.refresh()
 	for i := range result.Executions {
-		r.executedOne(&result.Executions[i], &from)
+		r.recordExecution(&result.Executions[i], &from)
 	}
 	return result, err
 }
@@ -347,9 +347,9 @@ func (r *Runner) runsIn(s *sequence.Step, f *Flight) []byte {
 	return canister.Principal(uint64(id))
 }
 
-// executedOne records one execution: its outcome, its reply as a source of values, and the calls that it made. from is
+// recordExecution records one execution: its outcome, its reply as a source of values, and the calls that it made. from is
 // the call or task that caused it.
-func (r *Runner) executedOne(x *fsm.Execution, from *Flight) {
+func (r *Runner) recordExecution(x *fsm.Execution, from *Flight) {
 	r.observe(x, from)
 	if from.paid && !x.Outcome.CyclesAccepted.IsZero() {
 		r.Payments[from.center].Accepted++
@@ -380,10 +380,10 @@ type Watch struct {
 	Result fsm.Result
 }
 
-// answered records the result of a user's call, and reports whether it may have succeeded (see Counts.Passed).
-func (r *Runner) answered(center int, result *fsm.Result) bool {
+// recordResult records the result of a user's call, and reports whether it may have succeeded (see Counts.Passed).
+func (r *Runner) recordResult(center int, result *fsm.Result) bool {
 	before := r.Stats.Centers[center].Passed()
-	r.Stats.answered(center, result)
+	r.Stats.recordResult(center, result)
 	if center == r.Watch.Center {
 		r.Watch.Result = *result
 	}

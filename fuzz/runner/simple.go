@@ -34,7 +34,7 @@ func (r *Runner) call(s *sequence.Step) error {
 	if s.Cycles > 0 {
 		r.Payments[m.Center].Offered++
 	} else if accepted, err := r.inspect(c, m, &msg); err != nil || !accepted {
-		r.answered(m.Center, &fsm.Result{Status: fsm.StatusRefused, Text: textNotAccepted})
+		r.recordResult(m.Center, &fsm.Result{Status: fsm.StatusRefused, Text: textNotAccepted})
 		r.narrator.notAccepted(s)
 		return err
 	}
@@ -51,7 +51,7 @@ func (r *Runner) call(s *sequence.Step) error {
 	if err == nil {
 		s.Inert = len(result.Executions) == 0 || !result.Executions[0].Outcome.Status.Committed()
 		r.followIndex(s, m)
-		if r.answeredUpdate(r.countedAs(s, m), arg, &result.Result) && m.goPackage {
+		if r.recordUpdateResult(r.countedAs(s, m), arg, &result.Result) && m.goPackage {
 			r.noteSuccess(s, m, result.Result.Reply)
 		}
 		r.narrator.called(s, &result)
@@ -76,11 +76,11 @@ func (r *Runner) inspect(c *fsm.ExploredCanister, m *Method, msg *fsm.Message) (
 // query runs a user's query, which receives arg.
 func (r *Runner) query(s *sequence.Step, c *fsm.ExploredCanister, m *Method, arg []byte) error {
 	s.Full = 0
-	result, err := r.ask(m, fsm.Query{Canister: s.Canister, Method: m.Export, Arg: arg, Caller: s.Caller})
+	result, err := r.runQuery(m, fsm.Query{Canister: s.Canister, Method: m.Export, Arg: arg, Caller: s.Caller})
 	if err != nil {
 		return err
 	}
-	if succeeded := r.answered(r.countedAs(s, m).Center, &result); !m.goPackage {
+	if succeeded := r.recordResult(r.countedAs(s, m).Center, &result); !m.goPackage {
 		r.noteReply(result.Reply)
 	} else if succeeded {
 		r.noteSuccess(s, m, result.Reply)
@@ -88,12 +88,12 @@ func (r *Runner) query(s *sequence.Step, c *fsm.ExploredCanister, m *Method, arg
 	// A query has no state to clean up, so a trap is a valid way to pass on the reject of a stopped callee.
 	trapped := result.Status == fsm.StatusTrapped && !r.mayCallStopped(m) && !r.acceptsTrap(m, arg, result.Text)
 	r.observeEnd(c, site{text: m.String(), key: r.groupOf(c.Name) + "." + m.Export},
-		ending{trapped: trapped, fuel: result.Fuel, text: result.Text, method: m, message: arg})
+		executionEnd{trapped: trapped, fuel: result.Fuel, text: result.Text, method: m, message: arg})
 	r.narrator.called(s, &fsm.StepResult{Result: result})
 	return nil
 }
 
-func (r *Runner) ask(m *Method, q fsm.Query) (result fsm.Result, err error) {
+func (r *Runner) runQuery(m *Method, q fsm.Query) (result fsm.Result, err error) {
 	err = r.run(m.Center, false, func(maxFuel uint64) (_ uint64, err error) {
 		result, err = r.Explorer.Query(q, maxFuel)
 		return result.Fuel, err
@@ -114,9 +114,9 @@ func HasHeartbeat(c *fsm.ExploredCanister) bool {
 // creates itself are charged to the first configured canister.
 func (r *Runner) TaskCenter(name string) int {
 	if a := r.App(name); a != nil {
-		return a.tasks
+		return a.taskCenter
 	}
-	return r.Apps[0].tasks
+	return r.Apps[0].taskCenter
 }
 
 // task runs a timer or a heartbeat.
@@ -146,7 +146,7 @@ func (r *Runner) stopOrStart(s *sequence.Step) error {
 	if c == nil || len(c.Controllers) == 0 || (c.Life == fsm.Running) != (kind == fsm.KindStop) {
 		return ErrSkipped
 	}
-	if _, err := r.command(c, fsm.Message{Kind: kind}, 0); err != nil {
+	if _, err := r.sendLifecycle(c, fsm.Message{Kind: kind}, 0); err != nil {
 		return err
 	}
 	r.changed = append(r.changed, c.ID)
@@ -154,8 +154,8 @@ func (r *Runner) stopOrStart(s *sequence.Step) error {
 	return nil
 }
 
-// command sends a lifecycle message for a canister, as its controller.
-func (r *Runner) command(c *fsm.ExploredCanister, msg fsm.Message, maxFuel uint64) (fsm.Result, error) {
+// sendLifecycle sends a lifecycle message for a canister, as its controller.
+func (r *Runner) sendLifecycle(c *fsm.ExploredCanister, msg fsm.Message, maxFuel uint64) (fsm.Result, error) {
 	msg.Canister, msg.Caller = c.Name, c.Controllers[0]
 	result, err := r.Explorer.Send(msg, fsm.Steering{MaxFuel: maxFuel})
 	r.Work += StepWork / 8
@@ -225,7 +225,7 @@ func (r *Runner) deliverTo(i int, s *sequence.Step) error {
 	for j := range result.Completed {
 		// Count only results for which code ran. A completed stop request uses no fuel.
 		if done := &result.Completed[j].Result; done.Fuel > 0 {
-			r.answered(f.center, done)
+			r.recordResult(f.center, done)
 			r.Values = r.Values.WithMessage(done.Reply)
 		}
 	}

@@ -81,7 +81,7 @@ func (r *Runner) bypassed(p *Method) bool {
 // checkSpeed takes the place of a check of p while the example of a slow state is shrunk. It never tries the real fuel
 // limit, which would cost seconds for each candidate.
 func (r *Runner) checkSpeed(p *Method, q fsm.Query) error {
-	allowance := max(r.centers[p.Center].allowance, leastFuel)
+	allowance := max(r.centers[p.Center].allowance, minAllowance)
 	result, err := r.Explorer.Query(q, allowance)
 	if errors.Is(err, fsm.ErrMaxFuel) || result.Status == fsm.StatusOutOfFuel {
 		r.Work += StepWork + allowance

@@ -26,46 +26,46 @@ type Counts struct {
 	// Why is the reason of one call that did not succeed.
 	Why string `json:"why,omitempty"`
 
-	// declined counts the calls whose reply only looked like a refusal (see refusals).
-	declined   uint64
-	errors     errorTallies
-	attempts   attempts
-	bypassed   uint64 // the part of Unknown that one runner has left out after slow states
-	unanswered bool   // the last check of a property got no answer
-	unsetField string // a result of Runner.UnsetField
-	slow       bool   // a check of the property ran out of fuel or was cut short
-	outOfTime  bool   // the clock ended before the timers could make the property true
-	decoded    bool   // bytes that Lockstep has not encoded were a command (see decoded.go)
-	compared   bool   // the answer of a query, or all fields, were compared across an upgrade
+	// guessedRefusals counts the calls whose reply only looked like a refusal (see refusals).
+	guessedRefusals uint64
+	errors          errorTallies
+	refusalPaths    refusalPaths
+	bypassed        uint64 // the part of Unknown that one runner has left out after slow states
+	unanswered      bool   // the last check of a property got no answer
+	unsetField      string // a result of Runner.UnsetField
+	slow            bool   // a check of the property ran out of fuel or was cut short
+	outOfTime       bool   // the clock ended before the timers could make the property true
+	decoded         bool   // bytes that Lockstep has not encoded were a command (see decoded.go)
+	compared        bool   // the answer of a query, or all fields, were compared across an upgrade
 
 	// These are for the entries of a raft.FSM (see entries.go).
-	observed bool   // their branches were recorded
-	inferred bool   // an entry of an inferred form has succeeded in this branch
-	excused  uint64 // the panics that gave no warning
-	panicked uint64 // the others
+	branchesRecorded bool   // their branches were recorded
+	formSucceeded    bool   // an entry of an inferred form has succeeded in this branch
+	excusedPanics    uint64 // the panics that gave no warning
+	reportedPanics   uint64 // the others
 
 	// notCompared and inHook are from the first defect.UpgradeFinding of an upgrade that has them.
 	notCompared, inHook string
 }
 
 // Passed returns the number of calls that may have succeeded: an insertion can reply false or null for a new key.
-func (c *Counts) Passed() uint64 { return c.Succeeded + c.declined }
+func (c *Counts) Passed() uint64 { return c.Succeeded + c.guessedRefusals }
 
 func (c *Counts) add(other *Counts) {
 	c.Calls, c.Succeeded = c.Calls+other.Calls, c.Succeeded+other.Succeeded
-	c.Served, c.Unknown, c.declined = c.Served+other.Served, c.Unknown+other.Unknown, c.declined+other.declined
+	c.Served, c.Unknown, c.guessedRefusals = c.Served+other.Served, c.Unknown+other.Unknown, c.guessedRefusals+other.guessedRefusals
 	c.slow, c.compared = c.slow || other.slow, c.compared || other.compared
 	c.outOfTime = c.outOfTime || other.outOfTime
 	c.unsetField = cmp.Or(c.unsetField, other.unsetField)
 	c.decoded = c.decoded || other.decoded
-	c.observed = c.observed || other.observed
-	c.inferred = c.inferred || other.inferred
-	c.excused += other.excused
-	c.panicked += other.panicked
+	c.branchesRecorded = c.branchesRecorded || other.branchesRecorded
+	c.formSucceeded = c.formSucceeded || other.formSucceeded
+	c.excusedPanics += other.excusedPanics
+	c.reportedPanics += other.reportedPanics
 	c.notCompared = cmp.Or(c.notCompared, other.notCompared)
 	c.inHook = cmp.Or(c.inHook, other.inHook)
 	c.Why = cmp.Or(c.Why, other.Why)
-	c.attempts.merge(&other.attempts)
+	c.refusalPaths.merge(&other.refusalPaths)
 	for _, e := range other.errors {
 		c.errors.add([]byte(e.kind), &e.first, e.calls, e.varies)
 	}
@@ -85,8 +85,8 @@ type Stats struct {
 	Messages    value.Cache
 	parts       []candid.Part
 	kind        []byte
-	// missing is the first result of callresult.Missing, or "".
-	missing string
+	// missingFunction is the first result of callresult.Missing, or "".
+	missingFunction string
 	// LastPath, if not nil, returns the path of the call that has just ended, or the zero Path if that is not known.
 	LastPath func() Path
 	// onRefusal, if not nil, receives each result that is no success.
@@ -105,12 +105,12 @@ func (s *Stats) Add(other *Stats) {
 	for f, n := range other.faults {
 		s.faults[f] += n
 	}
-	s.missing = cmp.Or(s.missing, other.missing)
+	s.missingFunction = cmp.Or(s.missingFunction, other.missingFunction)
 }
 
-// particulars matches the parts of an error's text that vary with the arguments: principals, quoted strings and
+// variableParts matches the parts of an error's text that vary with the arguments: principals, quoted strings and
 // numbers.
-var particulars = regexp.MustCompile(`[a-z0-9]{5}(-[a-z0-9]{1,5})+|"[^"]*"|[0-9][0-9_]*`)
+var variableParts = regexp.MustCompile(`[a-z0-9]{5}(-[a-z0-9]{1,5})+|"[^"]*"|[0-9][0-9_]*`)
 
 // sourceLine matches a position in the source, which is all that tells one failed assertion from another.
 var sourceLine = regexp.MustCompile(`\.(mo|rs|go|c|ts):[0-9]+`)
@@ -126,7 +126,7 @@ func (s *Stats) Masked(text string) string {
 	kind, known := s.maskedTexts[text]
 	if !known {
 		brief := rejects.Brief(text)
-		kind = particulars.ReplaceAllString(brief, "#")
+		kind = variableParts.ReplaceAllString(brief, "#")
 		kind = kind[:min(len(kind), kindBytes)] + sourceLine.FindString(brief)
 		if len(s.maskedTexts) >= 256 {
 			clear(s.maskedTexts)
@@ -136,12 +136,12 @@ func (s *Stats) Masked(text string) string {
 	return kind
 }
 
-func (s *Stats) count(applied *sequence.Step) {
+func (s *Stats) countFaults(applied *sequence.Step) {
 	sequence.FaultsOf(applied, func(f sequence.Fault) { s.faults[f]++ })
 }
 
-// answered counts the result of a user's call or of an upgrade, unless it is still pending.
-func (s *Stats) answered(center int, r *fsm.Result) {
+// recordResult counts the result of a user's call or of an upgrade, unless it is still pending.
+func (s *Stats) recordResult(center int, r *fsm.Result) {
 	if r.Status == fsm.StatusPending {
 		return
 	}
@@ -170,11 +170,11 @@ func (s *Stats) tally(center int, r *fsm.Result) {
 	switch class := callresult.Of(r.Status.String(), r.Reply, s.parts); {
 	case class == callresult.Failed:
 		why = r.Status.String() + ": " + r.Text
-		s.missing = cmp.Or(s.missing, callresult.Missing(r.Text))
+		s.missingFunction = cmp.Or(s.missingFunction, callresult.Missing(r.Text))
 	case class == callresult.ErrorReply:
 	case s.rejected || s.refusals.match(center, r.Reply, s.parts):
 		why = "replied with a refusal"
-		c.declined++
+		c.guessedRefusals++
 	default:
 		c.Succeeded++
 		return
@@ -184,8 +184,8 @@ func (s *Stats) tally(center int, r *fsm.Result) {
 	kind := s.errorKind(r)
 	c.errors.add(kind, r, 1, false)
 	if s.LastPath != nil && c.Succeeded == 0 {
-		c.attempts.add(s.LastPath(), kind, r)
+		c.refusalPaths.add(s.LastPath(), kind, r)
 	}
 }
 
-func (s *Stats) upgraded(a *App, r *fsm.Result) { s.answered(a.upgrades, r) }
+func (s *Stats) upgraded(a *App, r *fsm.Result) { s.recordResult(a.upgradeCenter, r) }

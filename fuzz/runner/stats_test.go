@@ -40,7 +40,7 @@ func TestRefusals(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s.answered(m.Center, &fsm.Result{Status: fsm.StatusReplied, Reply: reply})
+			s.recordResult(m.Center, &fsm.Result{Status: fsm.StatusReplied, Reply: reply})
 			if got := s.Centers[m.Center].Succeeded; got != uint64(want) {
 				t.Errorf("%s: %d successes after (%s), want %d", tc.results, got, text, want)
 			}
@@ -58,7 +58,7 @@ func TestMostCommonErrors(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.answered(m.Center, &fsm.Result{Status: fsm.StatusReplied, Reply: reply})
+		s.recordResult(m.Center, &fsm.Result{Status: fsm.StatusReplied, Reply: reply})
 	}
 	for i := range 100 {
 		fail(`Other = "no %s"`, strings.Repeat("a", i))
@@ -68,7 +68,7 @@ func TestMostCommonErrors(t *testing.T) {
 			fail("Frozen")
 		}
 		if i < 5 {
-			s.answered(m.Center, &fsm.Result{Status: fsm.StatusRejected, Text: fmt.Sprintf("order %d is closed", i)})
+			s.recordResult(m.Center, &fsm.Result{Status: fsm.StatusRejected, Text: fmt.Sprintf("order %d is closed", i)})
 		}
 	}
 	want := []ErrorCount{{"Err: Low(0) and similar", 9}, {"rejected: order 0 is closed and similar", 5},

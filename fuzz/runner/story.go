@@ -32,8 +32,8 @@ func (a *Account) AddNote(note string) {
 	}
 }
 
-// accountant applies the steps of a failure, and makes its Account.
-type accountant struct {
+// accountBuilder applies the steps of a failure, and makes its Account.
+type accountBuilder struct {
 	*Runner
 	Account
 	app      *App // the one that fails
@@ -60,7 +60,7 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 		defer func() { err = errors.Join(err, r.Close()) }()
 	}
 
-	a := &accountant{Runner: r, app: app, numbers: map[int]int{}}
+	a := &accountBuilder{Runner: r, app: app, numbers: map[int]int{}}
 	for _, app := range r.Apps {
 		a.names = append(a.names, app.Name)
 	}
@@ -90,7 +90,7 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 	return a.Account, nil
 }
 
-func (a *accountant) applyAll(steps []sequence.Step) error {
+func (a *accountBuilder) applyAll(steps []sequence.Step) error {
 	err := a.Begin()
 	a.recorder = record.New(a.state(), record.Options{Start: a.Explorer.Time(), Private: a.Config.Private})
 	a.Kept = a.recorder.Kept
@@ -117,11 +117,11 @@ func (a *accountant) applyAll(steps []sequence.Step) error {
 	return err
 }
 
-func (a *accountant) state() *record.State { return record.StateOf(a.Explorer, a.names) }
-func (a *accountant) now() time.Time       { return time.Unix(0, a.Explorer.Time()).UTC() }
+func (a *accountBuilder) state() *record.State { return record.StateOf(a.Explorer, a.names) }
+func (a *accountBuilder) now() time.Time       { return time.Unix(0, a.Explorer.Time()).UTC() }
 
 // event describes the step that has just been applied.
-func (a *accountant) event(s *sequence.Step) record.Event {
+func (a *accountBuilder) event(s *sequence.Step) record.Event {
 	e := record.Event{Number: a.number, Time: a.Explorer.Time(), Canister: s.Canister, Result: a.narrator.result}
 	var texts []string
 	for _, event := range a.narrator.events {
@@ -145,7 +145,7 @@ func (a *accountant) event(s *sequence.Step) record.Event {
 }
 
 // ownLines returns the prints of Go programs, without the canister's name that the narrator has added.
-func (a *accountant) ownLines(prints []string) (lines []string) {
+func (a *accountBuilder) ownLines(prints []string) (lines []string) {
 	for _, print := range prints {
 		if text, isGo := a.goPrint(print); isGo {
 			lines = append(lines, text)
@@ -172,7 +172,7 @@ func (t *Target) dropGoPrints(events []Event) {
 }
 
 // addToScenario adds the step that has just been applied, if a native test must make it. later are the steps after it.
-func (a *accountant) addToScenario(s *sequence.Step, later []sequence.Step) {
+func (a *accountBuilder) addToScenario(s *sequence.Step, later []sequence.Step) {
 	switch {
 	case s.Action == sequence.Wait || s.Action == sequence.Rest:
 	case s.Canister != a.app.Name || s.Action.Delivers():
@@ -199,7 +199,7 @@ func (a *accountant) addToScenario(s *sequence.Step, later []sequence.Step) {
 }
 
 // end adds the check that has failed, if f is that of a property, and completes the scenario.
-func (a *accountant) end(f *Counterexample) error {
+func (a *accountBuilder) end(f *Counterexample) error {
 	isProperty := f.Problem == sequence.ProblemInvariant || f.Problem == sequence.ProblemAtRest
 	switch {
 	case a.app.Restored:

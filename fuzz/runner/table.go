@@ -80,7 +80,7 @@ func (t *Table) add(v *Failure) {
 		t.Rows = append(t.Rows, &own)
 		return
 	}
-	row.joinRow(v)
+	row.mergeFieldDiff(v)
 	row.Findings = accept.Union(row.Findings, v.Findings...)
 }
 
@@ -108,7 +108,7 @@ func (r *Result) EndsSearch() bool {
 // Causes returns a confirmed failure for each distinct Brief among the rows, and among those merged into them.
 func (t *Table) Causes() (causes []*Failure) {
 	for _, row := range t.Rows {
-		for _, f := range row.withJoined() {
+		for _, f := range row.withMergedDiffs() {
 			isSame := func(c *Failure) bool { return c.Subject == f.Subject && c.Reason == f.Reason }
 			if f.Confirmed && !slices.ContainsFunc(causes, isSame) {
 				causes = append(causes, f)
@@ -149,7 +149,7 @@ func (f *Failure) Differences() string {
 		text := strings.ReplaceAll(finding.Shapes.String(), ",", ", ") + preposition + string(finding.Check)
 
 		hasLine := func(g *Failure) bool { return g.Cause != "" && g.sourceCheck() == finding.Check }
-		if g := ordered.Find(f.withJoined(), hasLine); g != nil {
+		if g := ordered.Find(f.withMergedDiffs(), hasLine); g != nil {
 			text += " (" + display.OneLine(g.Cause) + ")"
 		}
 		clauses = append(clauses, text)
@@ -192,10 +192,10 @@ func (f *Field) readerLines() (lines []string) {
 	return lines
 }
 
-func (f *Failure) withJoined() []*Failure { return append([]*Failure{f}, f.joined...) }
+func (f *Failure) withMergedDiffs() []*Failure { return append([]*Failure{f}, f.mergedDiffs...) }
 
-// joinRow keeps the parts of other, a row of the same field, that the union of their findings would lose.
-func (f *Failure) joinRow(other *Failure) {
+// mergeFieldDiff keeps the parts of other, a row of the same field, that the union of their findings would lose.
+func (f *Failure) mergeFieldDiff(other *Failure) {
 	f.Field.Suspected = f.Field.Suspected || other.Field.Suspected
 	f.Field.OtherPaths = ordered.Add(f.Field.OtherPaths, other.Field.OtherPaths...)
 
@@ -204,14 +204,14 @@ func (f *Failure) joinRow(other *Failure) {
 		return !slices.ContainsFunc(f.Findings, func(own accept.Finding) bool { return own.Check == g.Check })
 	}
 	if slices.ContainsFunc(other.Findings, isNew) {
-		f.joined = append(f.joined, other.withJoined()...)
+		f.mergedDiffs = append(f.mergedDiffs, other.withMergedDiffs()...)
 	} else if f.sourceCheck() == other.sourceCheck() {
 		f.Cause = cmp.Or(f.Cause, other.Cause)
 	}
 }
 
-// rowRank orders rows by their first shape, with the private fields of libraries last.
-func (f *Failure) rowRank() int {
+// fieldDiffRank orders rows by their first shape, with the private fields of libraries last.
+func (f *Failure) fieldDiffRank() int {
 	var shapes accept.Shapes
 	for _, finding := range f.Findings {
 		shapes |= finding.Shapes

@@ -45,14 +45,14 @@ type App struct {
 	// First is the version of the module in the initial state, and last the version after an upgrade. They are the same
 	// unless Canister.Old is a different module.
 	First, Last *Release
-	// tasks is the cost center (see budget) of the canister's timer and heartbeat, and upgrades that of its upgrades.
-	tasks, upgrades int
+	// taskCenter is the cost center (see budget) of the canister's timer and heartbeat, and upgrades that of its upgrades.
+	taskCenter, upgradeCenter int
 
 	// FSM is nil unless the module under test is a raft.FSM. twinsByDefault is set if that can have twins.
 	FSM            *metadata.FSM
 	twinsByDefault bool
-	// searchesPair is the result of Config.searchesPair.
-	searchesPair bool
+	// checksSnapshotPair is the result of Config.searchesPair.
+	checksSnapshotPair bool
 	// Accepted has the directives //lockstep:accept of a Go package, and is nil for any other program.
 	Accepted *accept.Set
 	// ownPackages has the import paths of the machine's own packages.
@@ -61,8 +61,8 @@ type App struct {
 	serverFields []metadata.ServerField
 	// names has those of its methods and properties in the source.
 	names metadata.Names
-	// given has the arguments of the given entries (given.go). The copies of an App share it.
-	given map[string]bool
+	// givenEntries has the arguments of the given entries (given.go). The copies of an App share it.
+	givenEntries map[string]bool
 	// savedArgs has the arguments of the other calls that AddGiven has seen.
 	savedArgs map[string]bool
 	// BrokenGetters has the queries that DropBrokenGetters has dropped.
@@ -120,13 +120,13 @@ func NewTarget(cfg Config) (*Target, error) {
 	t := &Target{Config: cfg, Users: sequence.NewUsers(cfg.Owner)}
 	var signatures []sequence.Signatures
 	for i := range cfg.Canisters {
-		a := &App{Canister: &cfg.Canisters[i], tasks: t.newCenter(), upgrades: t.newCenter()}
+		a := &App{Canister: &cfg.Canisters[i], taskCenter: t.newCenter(), upgradeCenter: t.newCenter()}
 		if t.App(a.Name) != nil {
 			return nil, wording.Errorf("two modules are given for canister %s", a.Name)
 		}
 		a.FSM = gostate.FSMOf(a.Wasm)
-		a.twinsByDefault = cfg.judgesByDefault(a.Canister)
-		a.searchesPair = cfg.searchesPair(a.Canister)
+		a.twinsByDefault = cfg.hasTwinsByDefault(a.Canister)
+		a.checksSnapshotPair = cfg.checksSnapshotPair(a.Canister)
 		a.Last = t.newRelease(a.Name, &a.Module)
 		if a.First = a.Last; a.Old != nil && a.Old.Hash != a.Hash {
 			a.First = t.newRelease(a.Name, a.Old)
@@ -201,7 +201,7 @@ func (t *Target) releaseWithCenters(name string, m *workload.Module, center func
 		case len(t.Config.Calls) == 0 && slices.Contains(m.SnapshotPair, export):
 		case len(t.Config.Calls) == 0 && slices.Contains(m.NeedGoValues, export):
 		case export == metadata.SkipExport && gostate.FSMOf(m.Wasm) != nil: // that is Raft's part
-		case !t.narrow(f):
+		case !t.applyCallConfig(f):
 		case len(f.Args) == 0 && !value.HaveValues(f.Types):
 			r.uncallable = append(r.uncallable, export)
 		default:
@@ -222,12 +222,12 @@ func (t *Target) releaseWithCenters(name string, m *workload.Module, center func
 	return r
 }
 
-// narrow reports whether the simulated users may call the method f, and sets its weight and arguments from
+// applyCallConfig reports whether the simulated users may call the method f, and sets its weight and arguments from
 // Config.Calls. If that list is empty, they may call every method except those that toolchains export for themselves.
-func (t *Target) narrow(f *Method) bool {
+func (t *Target) applyCallConfig(f *Method) bool {
 	if len(t.Config.Calls) == 0 {
 		f.Weight = 1
-		return !isToolchains(f.Name)
+		return !isToolchainExport(f.Name)
 	}
 	generated := false
 	for _, c := range t.Config.Calls {
@@ -241,8 +241,8 @@ func (t *Target) narrow(f *Method) bool {
 	return f.Weight > 0
 }
 
-// isToolchains reports whether a method has a name under which toolchains export methods for their own use.
-func isToolchains(name string) bool {
+// isToolchainExport reports whether a method has a name under which toolchains export methods for their own use.
+func isToolchainExport(name string) bool {
 	return strings.HasPrefix(name, "__") || strings.IndexAny(name, "<@") == 0
 }
 

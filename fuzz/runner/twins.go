@@ -162,6 +162,6 @@ func (t *Target) annotated(saved *sequence.Sequence, v *Failure) []byte {
 
 // AddTwinSummary adds to a result that held the sentences about the comparisons of twins.
 func (r *Result) AddTwinSummary(sentences Summary) {
-	r.onTwins = sentences
+	r.twinSentences = sentences
 	r.extendPass(sentences)
 }

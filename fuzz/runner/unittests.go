@@ -55,12 +55,12 @@ func (r *Result) unitTestNotes(withRecording bool) (notes []wording.Text) {
 
 	for _, u := range r.UnitTests {
 		if u.Off != "" && u.IsFSM {
-			note("%s: its unit tests were not used: %s. %s", u.Canister, clauses([]string{u.Off}), recordAdvice)
+			note("%s: its unit tests were not used: %s. %s", u.Canister, joinClauses([]string{u.Off}), recordAdvice)
 			continue
 		}
 		if u.Off != "" {
 			note("%s: its unit tests were not used, and there was no native search: %s.", u.Canister,
-				clauses([]string{u.Off}))
+				joinClauses([]string{u.Off}))
 			continue
 		}
 
@@ -70,7 +70,7 @@ func (r *Result) unitTestNotes(withRecording bool) (notes []wording.Text) {
 			note("%s: no test calls %s.", u.Canister, u.uncalled())
 		}
 		if withRecording && len(u.Problems) > 0 {
-			note("%s: the recording may lack calls: %s.", u.Canister, clauses(u.Problems))
+			note("%s: the recording may lack calls: %s.", u.Canister, joinClauses(u.Problems))
 		}
 		if len(r.Violations) > 0 {
 			continue
@@ -78,14 +78,14 @@ func (r *Result) unitTestNotes(withRecording bool) (notes []wording.Text) {
 
 		if len(u.OtherArgs) > 0 {
 			note("%s: New gets other arguments in %s. Give such values with --init. For options, search a package "+
-				"whose New passes them.", u.Canister, clauses(u.OtherArgs))
+				"whose New passes them.", u.Canister, joinClauses(u.OtherArgs))
 		}
 		if u.Diverged > 0 {
 			note("%s: %s succeeded only in the tests. The search has none of their options or fields: it calls New, "+
 				"with --init.", u.Canister, display.Count(uint64(u.Diverged), "call"))
 		}
 		if len(u.Limits) > 0 {
-			note("%s: the native search was limited: %s.", u.Canister, clauses(u.Limits))
+			note("%s: the native search was limited: %s.", u.Canister, joinClauses(u.Limits))
 		}
 	}
 
@@ -102,7 +102,7 @@ func (r *Result) unitTestNotes(withRecording bool) (notes []wording.Text) {
 }
 
 // ProblemText returns the first of u.Problems in one line, or "".
-func (u *UnitTests) ProblemText() string { return clauses(u.Problems) }
+func (u *UnitTests) ProblemText() string { return joinClauses(u.Problems) }
 
 const recordAdvice = "To record entries outside the sandbox, add --corpus DIR -- go test ./... to cluster fuzz."
 
@@ -133,8 +133,8 @@ func (u *UnitTests) uncalled() wording.Text {
 	return wording.Join(names, ", ")
 }
 
-// clauses joins the first of a list, which has texts of the user's.
-func clauses(list []string) string {
+// joinClauses joins the first of a list, which has texts of the user's.
+func joinClauses(list []string) string {
 	var shown []string
 	for _, c := range list[:min(len(list), shownClauses)] {
 		shown = append(shown, display.OneLine(display.Shortened(c)))
@@ -163,9 +163,9 @@ func (r *Result) UncheckedTests() (s Summary) {
 	return s
 }
 
-// gateAdvice is failingAdvice for a search that is undecided. It gives advice only if one update is the likely
+// undecidedAdvice is failingAdvice for a search that is undecided. It gives advice only if one update is the likely
 // obstacle, or if unit tests could help.
-func (r *Result) gateAdvice(failing string) Summary {
+func (r *Result) undecidedAdvice(failing string) Summary {
 	if len(r.Recordable) == 0 && obstacle(r.NeverSucceeded()) < 0 {
 		return Say("%s", failing)
 	}

@@ -19,7 +19,7 @@ import (
 // That is also the result for the user's own arguments, and if the query traps or runs out of fuel. The call then
 // counts, which errs towards a violation. An error is a failure of the host.
 func (r *Runner) refusedValue(release *Release, m *Method, message []byte) (string, error) {
-	if m.JSON == nil || !m.JSON.HasUnmarshaler() || codec.IsJSON(message) || r.isGiven(m, message) {
+	if m.JSON == nil || !m.JSON.HasUnmarshaler() || codec.IsJSON(message) || r.isGivenMessage(m, message) {
 		return "", nil
 	}
 
@@ -38,8 +38,8 @@ func (r *Runner) refusedValue(release *Release, m *Method, message []byte) (stri
 	return result.Text, nil
 }
 
-// isGiven reports whether a message to m comes from Config.Calls or Config.Messages.
-func (t *Target) isGiven(m *Method, message []byte) bool {
+// isGivenMessage reports whether a message to m comes from Config.Calls or Config.Messages.
+func (t *Target) isGivenMessage(m *Method, message []byte) bool {
 	return len(m.Args) > 0 || slices.ContainsFunc(t.Config.Messages, func(given workload.Message) bool {
 		return given.Canister == m.Canister && given.Method == m.Export && bytes.Equal(given.Arg, message)
 	})

@@ -6,23 +6,23 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
 )
 
-// creation is a raft.FSM as a guessed constructor has made it.
-type creation struct {
+// guessedMachine is a raft.FSM as a guessed constructor has made it.
+type guessedMachine struct {
 	// memory lasts as long as Runner.First.
 	memory gostate.Memory
 	// opened has a state of each release that was read. Only a panic needs one.
 	opened map[*Release]*gostate.State
 }
 
-// keepCreations must be called in the first state.
-func (r *Runner) keepCreations() {
-	r.creations = map[string]*creation{}
+// saveGuessedMachines must be called in the first state.
+func (r *Runner) saveGuessedMachines() {
+	r.guessedMachines = map[string]*guessedMachine{}
 	for _, a := range r.Apps {
 		if a.serverFields == nil {
 			continue
 		}
 		if c := statesource.Named(statesource.FromExplorer(r.Explorer), a.Name); c != nil {
-			r.creations[a.Name] = &creation{memory: c.Memory, opened: map[*Release]*gostate.State{}}
+			r.guessedMachines[a.Name] = &guessedMachine{memory: c.Memory, opened: map[*Release]*gostate.State{}}
 		}
 	}
 }
@@ -30,7 +30,7 @@ func (r *Runner) keepCreations() {
 // UnsetField returns the path of the field that has made the last call of a canister panic, if that is nil only because
 // the machine's creation was guessed. Otherwise it returns "".
 func (r *Runner) UnsetField(name string, result *fsm.Result) string {
-	created := r.creations[name]
+	created := r.guessedMachines[name]
 	if created == nil || result.Status != fsm.StatusTrapped {
 		return ""
 	}
@@ -51,7 +51,7 @@ func (r *Runner) UnsetField(name string, result *fsm.Result) string {
 }
 
 // isNil reports whether a field is nil in a memory of a release. A state that cannot be read excuses no panic.
-func (c *creation) isNil(release *Release, memory gostate.Memory, path string) bool {
+func (c *guessedMachine) isNil(release *Release, memory gostate.Memory, path string) bool {
 	if c.opened[release] == nil {
 		layout, err := gostate.ReadProgram(release.Module.Wasm)
 		if err != nil {

@@ -47,8 +47,8 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 	if !r.Interrupted {
 		_, r.Outline = t.mistakenServer(r, updatesPanic, t.proposalsFail)
 	}
-	if total.missing != "" && r.Verdict != verdict.Violation {
-		r.Conclude(verdict.Undecided, Say("%s", total.missing))
+	if total.missingFunction != "" && r.Verdict != verdict.Violation {
+		r.Conclude(verdict.Undecided, Say("%s", total.missingFunction))
 	}
 }
 
@@ -85,7 +85,7 @@ func (t *Target) addUncalledForGoValues(r *Result, a *App) {
 func (a *App) result(total *Stats, coverage Coverage, needsAllKinds bool) CanisterResult {
 	c := CanisterResult{Name: a.Name, Principal: a.principal(), Ignored: a.Last.ignored, FSM: a.FSM,
 		moduleFlags: a.ModuleFlags,
-		Upgrades:    total.Centers[a.upgrades],
+		Upgrades:    total.Centers[a.upgradeCenter],
 		Functions:   coverage.functions(a.Hash), Properties: []NamedCounts{}, Methods: []NamedCounts{}}
 	for _, p := range a.Last.properties() {
 		c.Properties = append(c.Properties, a.countsOf(p, total))
@@ -153,7 +153,7 @@ func (r *Result) failingUpdates() string {
 		return r.failingCommands()
 	}
 	return fmt.Sprintf("%d of %s never succeeded", never, display.Count(all, "update")) +
-		clause(", and ", r.failingCommands())
+		prefixIfAny(", and ", r.failingCommands())
 }
 
 // failingAdvice returns failing, which is a clause about updates that never succeeded, followed by their likely cause
@@ -163,7 +163,7 @@ func (r *Result) failingAdvice(failing string) Summary {
 	methods := r.NeverSucceeded()
 	if i := obstacle(methods); i >= 0 {
 		m := methods[i]
-		s = s.Then("The likely obstacle is %s (%s)", wording.Titled(m.Name), wording.Answer(m.progress.text))
+		s = s.Then("The likely obstacle is %s (%s)", wording.Titled(m.Name), wording.Answer(m.refusal.text))
 		return s.Then("%s", r.argumentsAdvice(m.Name))
 	}
 
@@ -227,8 +227,8 @@ func (r *Result) searchCaveats() Summary {
 	if len(r.uncalled) > 0 {
 		s = s.But("no call of %s was generated", wording.Join(r.uncalled, " or "))
 	}
-	if len(r.unknown) > 0 {
-		s = s.But("%s got random bytes for commands", wording.Join(r.unknown, ", "))
+	if len(r.unknownCommands) > 0 {
+		s = s.But("%s got random bytes for commands", wording.Join(r.unknownCommands, ", "))
 	}
 	if len(r.onlyGiven) > 0 {
 		s = s.But("only your own commands succeeded in %s", wording.Join(r.onlyGiven, ", "))
@@ -292,7 +292,7 @@ func (t *Target) addNotes(r *Result, guided bool) {
 		case u.Succeeded < u.Calls && refusesMigration(u.Why):
 			note("%s cannot be upgraded to itself, which is usual for a release with a migration.", c.Name)
 		}
-		if i := slices.IndexFunc(a.Last.Methods, (*Method).guessed); i >= 0 && a.Interface == nil {
+		if i := slices.IndexFunc(a.Last.Methods, (*Method).hasGuessedArgs); i >= 0 && a.Interface == nil {
 			note("%s has no Candid interface, so its arguments were guessed. Give one with --did.", c.Name)
 		} else if i >= 0 {
 			note("The Candid interface of %s lacks %s, so its arguments were guessed.", c.Name, a.Last.Methods[i].Name)
@@ -313,7 +313,7 @@ func (t *Target) addNotes(r *Result, guided bool) {
 			}
 		}
 	}
-	declined := func(m NamedCounts) bool { return m.declined > 0 }
+	declined := func(m NamedCounts) bool { return m.guessedRefusals > 0 }
 	if len(r.Violations) == 0 && r.Replays == nil && slices.ContainsFunc(r.NeverSucceeded(), declined) {
 		note("Replies such as false, null and error messages were taken for refusals. That is a guess.")
 	}
@@ -322,8 +322,8 @@ func (t *Target) addNotes(r *Result, guided bool) {
 	}
 }
 
-// guessed reports whether the search generates the arguments of m without knowing their types.
-func (m *Method) guessed() bool { return !m.Described && len(m.Args) == 0 }
+// hasGuessedArgs reports whether the search generates the arguments of m without knowing their types.
+func (m *Method) hasGuessedArgs() bool { return !m.Described && len(m.Args) == 0 }
 
 func (n NamedCounts) called() bool { return n.Calls > 0 }
 
@@ -374,11 +374,11 @@ func (r *Result) held(failing Summary) Summary {
 		passed = "no upgrade failed"
 	}
 
-	s := Say("%s in %s", passed, work).And(caveats, r.upgradeSentences(), r.onTwins)
-	if r.onTwins == nil && properties == 0 {
+	s := Say("%s in %s", passed, work).And(caveats, r.upgradeSentences(), r.twinSentences)
+	if r.twinSentences == nil && properties == 0 {
 		s = s.Then("The application was not judged: it has no property")
 	}
-	return s.And(r.onNativeRuns, r.onAccepted)
+	return s.And(r.nativeRunSentences, r.acceptedSentence)
 }
 
 // Headline is like Wording, whose beginning scripts match, but for a reader. It names updates that never succeeded
@@ -436,10 +436,10 @@ func (t *Target) undecided(r *Result) Summary {
 	case panickingServer != nil:
 		return Say("%s", panickingServer)
 	case r.Replays == nil && succeeded == 0 && (updates > 0 || !ticks):
-		return r.gateAdvice("no update succeeded in " + steps)
-	case onlyInvalid && len(r.unknown) > 0 && r.failingCommands() == "":
+		return r.undecidedAdvice("no update succeeded in " + steps)
+	case onlyInvalid && len(r.unknownCommands) > 0 && r.failingCommands() == "":
 		return Say("no command was decoded in %s: %s got random bytes, and their contents had no effect",
-			steps, wording.Join(r.unknown, ", ")).Then("Give commands with --call or --workload")
+			steps, wording.Join(r.unknownCommands, ", ")).Then("Give commands with --call or --workload")
 	case onlyInvalid:
 		return r.failingAdvice("no kind of command succeeded in " + steps)
 	case incomplete >= 0:
@@ -462,7 +462,7 @@ func (t *Target) undecided(r *Result) Summary {
 		return Say("--fail-on state judged nothing: no query was asked before and after an upgrade to the same module, " +
 			"except those that use random numbers")
 	case t.Config.FailOn.Has(sequence.ProblemNeverSucceeded) && r.failingUpdates() != "":
-		return r.gateAdvice(r.failingUpdates() + " in " + steps)
+		return r.undecidedAdvice(r.failingUpdates() + " in " + steps)
 	case refusingServer != nil:
 		return Say("%s", refusingServer)
 	case r.UnconfirmedProperty() != nil:
