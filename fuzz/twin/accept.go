@@ -14,10 +14,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// This file names the differences of a raft.FSM for //lockstep:accept. An accepted field or reply is left out of the
-// comparison itself, so the check goes on, and still finds any other. Lines with shapes are for latent.go.
+// This file names each difference as an accept.Finding, such as "clock: leases.Until", which a directive
+// //lockstep:accept can match. An accepted field or reply of a raft.FSM is left out of the comparison itself, so the
+// check goes on, and still finds other differences. Directives with shapes apply only to latent differences
+// (latent.go).
 
-// check returns the name of the twin's findings.
+// check returns the check under which the differences of a twin with this variation are named.
 func (v *variation) check() accept.Check {
 	switch v.source {
 	case hooks.MapOrder:
@@ -35,7 +37,7 @@ func (v *variation) check() accept.Check {
 	return accept.Repetition
 }
 
-// check returns the name of the findings in the fields and replies of d.
+// check returns the check under which the differing fields and replies of d are named.
 func (d *difference) check() accept.Check {
 	switch {
 	case d.key.Problem == sequence.ProblemNondeterminism:
@@ -48,8 +50,8 @@ func (d *difference) check() accept.Check {
 	return accept.Restore
 }
 
-// laterChecks returns the checks that may explain a field that differs some calls after the Restore of t. Such calls
-// run in other orders than on the original.
+// laterChecks returns the checks that may explain a field that differs some calls after the Restore of t. On a restored
+// side, those calls meet other orders of maps and goroutines than on the original.
 func (t *trial) laterChecks() []accept.Check {
 	checks := []accept.Check{accept.Restore, accept.MapOrder, accept.Repetition, accept.LateWrite}
 	if t.zone != 0 {
@@ -61,21 +63,24 @@ func (t *trial) laterChecks() []accept.Check {
 	return checks
 }
 
-// withAcceptedFields returns rules that also leave out the fields whose findings in one of the checks are accepted.
+// withAcceptedFields returns rules that also leave out each field that a directive without shapes accepts for one of
+// the checks. It changes nothing unless the program is a raft.FSM.
 func (p *Program) withAcceptedFields(rules gostate.TwinOptions, checks ...accept.Check) gostate.TwinOptions {
 	if !p.isFSM {
 		return rules
 	}
-	lines := slices.DeleteFunc(slices.Clone(p.app.FSM.Accepted), func(d accept.Directive) bool {
+
+	directives := slices.DeleteFunc(slices.Clone(p.app.FSM.Accepted), func(d accept.Directive) bool {
 		return d.Shapes != 0 || !slices.Contains(checks, d.Check)
 	})
-	if len(lines) == 0 {
+	if len(directives) == 0 {
 		return rules
 	}
 
-	// The prefix keeps a line without a field from covering a whole type or package.
+	// The prefix is the name of a struct around the field. The directive's subject must begin with it and its dot, so
+	// that a directive without a field does not cover a whole type or package.
 	excuses := func(prefix, field string) (excused bool) {
-		for _, d := range lines {
+		for _, d := range directives {
 			if strings.HasPrefix(d.Subject, prefix) && d.Covers(fieldFinding(d.Check, prefix+field)) {
 				excused = p.app.Accepted.Accepts(d.Finding)
 			}
@@ -87,7 +92,8 @@ func (p *Program) withAcceptedFields(rules gostate.TwinOptions, checks ...accept
 	return rules
 }
 
-// acceptsAny reports whether a directive covers one of the findings. All that do count as used.
+// acceptsAny reports whether a directive covers one of the findings. It tries all findings, so that every matching
+// directive counts as used.
 func (p *Program) acceptsAny(findings []accept.Finding) (accepted bool) {
 	for _, f := range findings {
 		accepted = p.app.Accepted.Accepts(f) || accepted
@@ -95,7 +101,8 @@ func (p *Program) acceptsAny(findings []accept.Finding) (accepted bool) {
 	return accepted
 }
 
-// fieldFinding is accept.In, also for a machine that is itself a map or a list.
+// fieldFinding returns the finding of a check in the field at path. The path names no field if the machine is itself a
+// map or a list, and the subject is then "the state".
 func fieldFinding(check accept.Check, path string) accept.Finding {
 	f := accept.In(check, path)
 	if f.Subject == "" {
@@ -104,12 +111,13 @@ func fieldFinding(check accept.Check, path string) accept.Finding {
 	return f
 }
 
-// variableSubject returns the name of a package variable in a finding. It has its package only if that is another.
+// variableSubject returns the name of a package variable in a finding. Only the variables of other packages than the
+// machine's are qualified.
 func (p *Program) variableSubject(name string) string {
 	return strings.TrimPrefix(name, p.app.FSM.Package+".")
 }
 
-// replyFinding returns the finding of a check in the reply of k.
+// replyFinding returns the finding of a check in the reply of the call k.
 func (p *Program) replyFinding(check accept.Check, k *call) accept.Finding {
 	if k.export == metadata.ApplyExport {
 		return accept.Finding{Check: check, Subject: accept.Replies}
@@ -117,7 +125,7 @@ func (p *Program) replyFinding(check accept.Check, k *call) accept.Finding {
 	return accept.Finding{Check: check, Subject: p.goName(k.export)}
 }
 
-// failureFinding returns the finding of a method or a property that has failed in d. ok is false if none has.
+// failureFinding returns the finding for the method or property that has failed in d. ok is false if none has failed.
 func (p *Program) failureFinding(d *difference) (_ accept.Finding, ok bool) {
 	method := d.failure
 	switch {
@@ -137,7 +145,8 @@ func (p *Program) failureFinding(d *difference) (_ accept.Finding, ok bool) {
 // calls both Snapshot and Persist.
 var persistFailure = regexp.MustCompile(`^(in|its) Persist\b|, at \S+ in \S+\.Persist\b`)
 
-// findings returns the names of d. Those of fields come first, since a reply often only shows a field.
+// findings returns the findings by which directives can accept d. Fields come first, since a differing reply often only
+// shows a differing field.
 func (c *Checker) findings(d *difference) []accept.Finding {
 	var others []accept.Finding
 	paths := d.paths
@@ -148,6 +157,7 @@ func (c *Checker) findings(d *difference) []accept.Finding {
 	} else if d.warning == layoutWarning {
 		paths = fieldNames(&gostate.TwinChanges{}, d.fields)
 	} else if len(d.paths) == 0 {
+		// No field differs, so the changes are those of package variables.
 		for _, change := range d.fields {
 			paths = append(paths, c.variableSubject(change.Field))
 		}
@@ -155,6 +165,7 @@ func (c *Checker) findings(d *difference) []accept.Finding {
 	return accept.Union(d.fieldFindings(paths), others...)
 }
 
+// fieldFindings returns a finding in the check of d for each distinct field among paths.
 func (d *difference) fieldFindings(paths []string) (findings []accept.Finding) {
 	for _, path := range paths {
 		findings = accept.Union(findings, fieldFinding(d.check(), path))
@@ -166,16 +177,19 @@ func (d *difference) fieldFindings(paths []string) (findings []accept.Finding) {
 func (c *Checker) accepts(f accept.Finding) bool {
 	isAccepted := c.app.Accepted.Accepts(f)
 
-	// The owner of an ordinary package has then seen the loss, which must not leave the search undecided instead.
+	// The owner of an ordinary package has seen this loss and accepted it. The search must not then end undecided for
+	// lack of evidence that snapshots keep anything (retention.go).
 	if isAccepted && !c.isFSM {
 		c.Counts.retention.kept, c.Counts.retention.observable = true, true
 	}
 	return isAccepted
 }
 
-// addFindings gives v the names of d. place is the line that has read the source, or "".
+// addFindings sets the findings, the cause and the suspects of v, which describes d. place is the line that has read
+// the source, or "".
 func (c *Checker) addFindings(v *runner.Failure, d *difference, place string) {
-	// In an ordinary package, a field that differs is no violation, and nondeterminism needs a flag.
+	// An ordinary package has few findings to accept: a field that differs is no violation there, and nondeterminism is
+	// a violation only with a flag.
 	if !c.isFSM {
 		if f, failed := c.failureFinding(d); failed && d.warning == 0 {
 			v.Findings = []accept.Finding{f}
@@ -184,6 +198,7 @@ func (c *Checker) addFindings(v *runner.Failure, d *difference, place string) {
 		}
 		return
 	}
+
 	v.Cause = place
 	v.InGetter = c.isInGetter(d)
 	v.Findings = c.findings(d)
@@ -191,21 +206,22 @@ func (c *Checker) addFindings(v *runner.Failure, d *difference, place string) {
 		v.Findings[i].HidesDatabase = slices.Contains(c.databases, f.Subject)
 	}
 
-	// rowsBeside replaces the suspects with shapes, once all shapes of their fields are known.
+	// A suspect with shapes is provisional. resolveFieldDiffs replaces it once all shapes of its field are known.
 	v.Suspects = d.fieldFindings(d.earlierPaths)
 	for _, l := range d.suspects {
 		v.Suspects = accept.Union(v.Suspects, accept.Finding{Check: d.check(), Subject: l.Subject, Shapes: l.Shape})
 	}
 }
 
-// reportSnapshotViolation is like judge.violate for a difference in fields or a reply that a snapshot has caused.
+// reportSnapshotViolation reports a difference in fields or a reply that a snapshot has caused. It returns whether that
+// ends the trial, which for a raft.FSM needs a finding that is still wanted.
 func (c *Checker) reportSnapshotViolation(d *difference) bool {
 	isNew := !c.isFSM || c.chooseKey(d)
 	c.report(d)
 	return isNew
 }
 
-// chooseKey gives d the key of its first finding that is wanted, and reports whether there is one.
+// chooseKey gives d the key of its first finding that is wanted, and reports whether there is such a finding.
 func (c *Checker) chooseKey(d *difference) bool {
 	return slices.ContainsFunc(c.findings(d), func(f accept.Finding) bool {
 		d.key = c.snapshotKey(fmt.Sprint(f, d.isLive))
@@ -213,8 +229,9 @@ func (c *Checker) chooseKey(d *difference) bool {
 	})
 }
 
-// reportViolation reports a violation of a twin, and returns whether that ends the twin. That of a raft.FSM has a key for each
-// field and reply, and its twin goes on past those that are known. One source may be read in several commands.
+// reportViolation reports a violation of a twin, and returns whether that ends the twin. A raft.FSM may read one source
+// in several commands. So its violations have a key for each field and reply, and its twin goes on past the keys that
+// are known already.
 func (j *judge) reportViolation(d *difference) bool {
 	if !j.isFSM {
 		j.report(d)

@@ -10,8 +10,10 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// onlyReads reports whether no call in r of its last method has changed anything. A method that writes must not be
-// marked as a query, since no twin would check it any more.
+// This file looks into a difference to choose the advice that its story ends with.
+
+// onlyReads reports whether the method of the last call in r has changed no field and no package variable in any of its
+// calls. Only then may the user be advised to mark it as a query, since no twin would check its writes any more.
 func (c *Checker) onlyReads(r *run) (bool, error) {
 	method := r.calls[len(r.calls)-1].export
 	for i := range r.calls {
@@ -19,7 +21,9 @@ func (c *Checker) onlyReads(r *run) (bool, error) {
 		if k.export != method {
 			continue
 		}
-		if c.initialState == nil || k.result.Status == fsm.StatusTrapped { // a panic discards what the call has written
+
+		// Writes cannot be ruled out if fields are unreadable, or if a panic has discarded them.
+		if c.initialState == nil || k.result.Status == fsm.StatusTrapped {
 			return false, nil
 		}
 
@@ -35,7 +39,8 @@ func (c *Checker) onlyReads(r *run) (bool, error) {
 	return true, nil
 }
 
-// lostLocalFields returns the differences in local fields after the Restore that has changed a reply.
+// lostLocalFields returns the differences in //lockstep:local fields directly after the Restore of d, except those in
+// d.fields. The checks ignore such fields, but they may explain why a reply or a later field differs.
 func (c *Checker) lostLocalFields(d *difference) ([]gostate.Change, error) {
 	if len(c.Local) == 0 {
 		return nil, nil

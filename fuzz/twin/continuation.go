@@ -12,9 +12,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// This file judges the calls that follow a Restore.
+// This file judges the continuation of a trial: the calls that follow a Restore. They run on the original and on each
+// restored side, and their replies must agree.
 
-// runContinuation applies steps to the side that has saved, and then the same calls to each restored side.
+// runContinuation applies steps to the original after the snapshot that ends saved, and then the same calls to each
+// restored side.
 func (c *Checker) runContinuation(saved *run, sides []*restoredSide, steps func(func(sequence.Step) bool)) error {
 	defer c.original.mark()()
 	r := saved.prefix(len(saved.calls))
@@ -39,8 +41,8 @@ func (c *Checker) runContinuation(saved *run, sides []*restoredSide, steps func(
 	return nil
 }
 
-// compareContinuation applies the calls after the snapshot in r to a restored side, up to the first difference. It returns the
-// calls whose replies have agreed.
+// compareContinuation applies the calls after the snapshot in r to a restored side, up to the first violation. It
+// returns the calls whose replies have agreed, at least apart from their order.
 func (c *Checker) compareContinuation(r *run, side *restoredSide) (agreed []call, _ error) {
 	m := c.original
 	defer m.mark()()
@@ -60,7 +62,9 @@ func (c *Checker) compareContinuation(r *run, side *restoredSide) (agreed []call
 			return agreed, err
 		}
 
-		// The original may have filled a channel that only the server reads. That of a restored side is empty.
+		// The original may have filled a channel that only the server reads, while the channel of a restored side is
+		// empty. If the call also blocks without any snapshot, that is no defect of the snapshot, and the comparison
+		// ends.
 		if c.isFSM && original.isBlocked() && !o.isBlocked() {
 			if blocks, err := c.blocksWithoutSnapshot(r.prefix(i+1), side.save); blocks || err != nil {
 				return agreed, err
@@ -69,6 +73,7 @@ func (c *Checker) compareContinuation(r *run, side *restoredSide) (agreed []call
 				return agreed, err
 			}
 		}
+
 		c.noteZone(&o)
 		c.Counts.callsAfterRestore++
 
@@ -96,13 +101,14 @@ func (c *Checker) compareContinuation(r *run, side *restoredSide) (agreed []call
 		}
 	}
 
+	// Fields are compared once, after the last update.
 	if c.isFSM && lastUpdate > 0 {
 		return agreed, c.checkLaterFields(r, lastUpdate, side, &updated)
 	}
 	return agreed, nil
 }
 
-// blocksWithoutSnapshot reports whether the last call of r also blocks if the one at index save is left out.
+// blocksWithoutSnapshot reports whether the last call of r also blocks if the Snapshot at index save is left out.
 func (c *Checker) blocksWithoutSnapshot(r *run, save int) (_ bool, err error) {
 	m := c.original
 	if err := m.Restore(r.before(save).state); err != nil {
@@ -119,10 +125,13 @@ func (c *Checker) blocksWithoutSnapshot(r *run, save int) (_ bool, err error) {
 	return o.isBlocked(), nil
 }
 
-// judgeReply reports that the last call of r has another outcome on a restored side, unless it would on any replica.
-// It returns whether later calls can still be compared, and then leaves the machine in the state of o.
+// judgeReply handles the last call of r, whose outcome o on a restored side has another reply. It reports a violation
+// unless the reply would also differ between replicas without a snapshot. It returns whether later calls can still be
+// compared, and then leaves the machine in the state of o.
 func (c *Checker) judgeReply(r *run, side *restoredSide, o *outcome, reply replyDiff) (goOn bool, err error) {
 	last := &r.calls[len(r.calls)-1]
+
+	// Another order is harmless if the method is known to list in map order, or if local fields explain it.
 	if reply.likeness == reordered && c.listsInMapOrder[last.export] {
 		return true, nil
 	}
@@ -133,6 +142,8 @@ func (c *Checker) judgeReply(r *run, side *restoredSide, o *outcome, reply reply
 		}
 	}
 
+	// Twins tell whether the reply is stable without a snapshot. After an unstable update the states may differ, so
+	// only an unstable query lets the comparison go on.
 	s, err := c.stabilityIn(r, &side.trial)
 	switch {
 	case err != nil:
@@ -155,8 +166,8 @@ func (c *Checker) judgeReply(r *run, side *restoredSide, o *outcome, reply reply
 	return goOn, c.original.Restore(o.state)
 }
 
-// orderIsLocal reports whether local fields explain that a query lists in another order in two states. They do if
-// nothing else differs, or if only they have lists with other elements in the same places.
+// orderIsLocal reports whether local fields explain that a query lists in another order in two states. They do if only
+// local fields differ, or if only local fields have a list whose elements have changed places.
 func (c *Checker) orderIsLocal(a, b *outcome, rules gostate.TwinOptions) (bool, error) {
 	if len(c.Local) == 0 {
 		return false, nil
@@ -175,8 +186,9 @@ func (c *Checker) orderIsLocal(a, b *outcome, rules gostate.TwinOptions) (bool, 
 	return slices.ContainsFunc(all.Fields, isReplaced) && !slices.ContainsFunc(replicated.Fields, isReplaced), err
 }
 
-// stability runs r on twins in other orders, and returns how its last call fares. Restore fills maps in another order,
-// so an unstable call says nothing about it. Snapshot has the index save, and its bytes may differ.
+// stability runs r on twins with other orders of maps, selects and goroutines, and returns the greatest difference in
+// the reply or the state of its last call. Restore fills maps in another order, so a call that is unstable by itself
+// says nothing about Restore. save is the index of Snapshot in r, or -1. The bytes of the snapshot may differ.
 func (c *Checker) stability(r *run, save int) (likeness, error) {
 	return c.stabilityUnder(r, save, hooks.MapOrder, hooks.Select, hooks.Goroutines)
 }
@@ -210,6 +222,7 @@ func (c *Checker) stabilityUnder(r *run, save int, sources ...hooks.Source) (s l
 				if s == different || n-1 == save || err != nil {
 					return err
 				}
+
 				reply, err := c.diffReplies(last, o, v.rules(), &Counts{})
 				s = max(s, reply.likeness)
 				return err
@@ -222,8 +235,8 @@ func (c *Checker) stabilityUnder(r *run, save int, sources ...hooks.Source) (s l
 	return s, nil
 }
 
-// checkProperties reports a property that is false in the current state o of a restored side, and holds after the i-th
-// call of r. It leaves the machine in the state of o.
+// checkProperties reports each property that fails in o, the current state of a restored side, but holds on the
+// original after the i-th call of r. It leaves the machine in the state of o.
 func (c *Checker) checkProperties(r *run, i int, side *restoredSide, o *outcome) error {
 	m := c.original
 	for _, name := range slices.Concat(c.app.Properties.Invariants, c.app.Properties.AtRest) {
@@ -244,6 +257,8 @@ func (c *Checker) checkProperties(r *run, i int, side *restoredSide, o *outcome)
 		if verdict == appproperty.Holds && err == nil {
 			s, err = c.stabilityIn(r.prefix(i+1), &side.trial)
 		}
+
+		// Restore is to blame only if the property holds on the original, and the calls do not depend on an order.
 		if s != different {
 			reason = c.target.Terms().Render(wording.Reason(reason))
 			c.report(&difference{key: c.snapshotKey(name), run: r.prefix(i + 1), at: i, trial: side.trial,
@@ -257,7 +272,7 @@ func (c *Checker) checkProperties(r *run, i int, side *restoredSide, o *outcome)
 	return nil
 }
 
-// evalProperty evaluates a property in the original's current state. zone is as trial.zone.
+// evalProperty evaluates a property in the current state of the original's machine. zone is as trial.zone.
 func (c *Checker) evalProperty(property string, zone hooks.Mode) (_ appproperty.Verdict, reason string, _ error) {
 	q := call{export: property, arg: []byte(appproperty.Arg), query: true}
 	settings := afterSnapshot

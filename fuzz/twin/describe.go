@@ -19,11 +19,16 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
+// This file turns a difference into what the user reads: one sentence of a subject and a reason, and a story with the
+// calls, the differing values and advice.
+
 // counterexample returns d as a failure of its sequence. place is the line that has read the source, or "".
 func (c *Checker) counterexample(d *difference, place string) *runner.Counterexample {
 	return runner.NewCounterexample(d.key, c.subjectOf(d), c.reason(d, place), d.run.traceUntil(d.at+1))
 }
 
+// subjectOf returns the subject of the sentence about d: the method that is to blame, or the program for a twin's
+// warning.
 func (c *Checker) subjectOf(d *difference) string {
 	switch {
 	case d.failure == "Snapshot" || d.failure == snapshotMutated || d.trial.overlap > 0:
@@ -38,6 +43,7 @@ func (c *Checker) subjectOf(d *difference) string {
 	return c.Name + "." + c.goName(d.run.calls[d.at].export)
 }
 
+// dependence returns a phrase such as "depends on the clock (fees.go:34)". place may be "".
 func dependence(d *difference, place string) string {
 	if place != "" {
 		place = " (" + place + ")"
@@ -47,7 +53,7 @@ func dependence(d *difference, place string) string {
 
 const wouldDiverge = ", so replicas behind another Raft would diverge"
 
-// reason continues the sentence that subject begins.
+// reason continues the sentence that subjectOf begins.
 func (c *Checker) reason(d *difference, place string) string {
 	into := "a new instance"
 	if d.trial.lag > 0 {
@@ -86,19 +92,22 @@ func (c *Checker) reason(d *difference, place string) string {
 
 func failureText(r *fsm.Result) string { return strings.TrimPrefix(r.Text, "canister trapped: ") }
 
-// describe returns d with its line and its story. The outcomes of its run must still be kept.
+// describe returns d as a confirmed failure, with the line to blame, its story and its native test. The outcomes of
+// d.run must not have been released yet (see machine.mark).
 func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
-	var guilty hooks.Read
+	var culprit hooks.Read
 	if d.key.Problem == sequence.ProblemNondeterminism {
-		if guilty, err = c.blame(d); err != nil {
+		if culprit, err = c.blame(d); err != nil {
 			return nil, err
 		}
 	}
-	f := c.counterexample(d, c.place(guilty))
+
+	f := c.counterexample(d, c.place(culprit))
 	v = c.target.Describe(f)
 	v.Confirmed = true
-	c.addFindings(v, d, c.place(guilty))
+	c.addFindings(v, d, c.place(culprit))
 
+	// The story has the calls as the original ran them. Each kind of difference then adds the other side.
 	calls := d.run.calls[:d.at+1]
 	s := c.story(calls)
 	switch {
@@ -126,6 +135,7 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 		s.Notes = append(s.Notes, command.GuessAdvice)
 	}
 
+	// The story has no steps for waits, so the account must say how many it leaves out.
 	waits := 0
 	for _, step := range f.Trace.Steps() {
 		if step.Action == sequence.Wait {
@@ -133,7 +143,8 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 		}
 	}
 	v.Account = runner.NewAccount(s, waits)
-	if v.Scenario, v.Obstacle, err = c.scenario(d, guilty); err != nil {
+
+	if v.Scenario, v.Obstacle, err = c.scenario(d, culprit); err != nil {
 		return nil, err
 	}
 	v.Scenario.Description = f.Error()
@@ -170,11 +181,12 @@ func (c *Checker) resultText(k call, result *fsm.Result) string {
 	return c.story([]call{k}).Steps[0].Result
 }
 
-// formatDiff words a difference of two values.
+// formatDiff returns a line such as "count: 1 on one replica, 2 on another". format has a verb for each value.
 func formatDiff(path, one, other, format string) string {
 	return display.Shortened(fmt.Sprintf("%s: "+format, path, cmp.Or(one, "absent"), cmp.Or(other, "absent")))
 }
 
+// fieldLines returns a line of formatDiff for each change.
 func fieldLines(changes []gostate.Change, format string) (lines []string) {
 	for _, change := range changes {
 		lines = append(lines, formatDiff(cmp.Or(change.Path, "state"), change.Before, change.After, format))
@@ -182,7 +194,8 @@ func fieldLines(changes []gostate.Change, format string) (lines []string) {
 	return lines
 }
 
-// replyLines words the difference between two replies, of which the original's reads as shown.
+// replyLines returns the lines for the differing replies of d. shown is the original's reply as the story has it. If
+// both replies read alike there, the lines have the omitted fields, or else excerpts of the whole replies.
 func (c *Checker) replyLines(d *difference, shown, format string) []string {
 	other := c.resultText(d.run.calls[d.at], d.reply)
 	if other == shown && len(d.omitted) > 0 {
@@ -208,8 +221,11 @@ const usualFixes = "docs/own-raft.md lists the usual fixes."
 
 const localAdvice = "If a field may differ between replicas, write //lockstep:local above it"
 
+// explainTwin adds to the story s the values in which a twin differs, and advice.
 func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 	const format = "%s on one replica, %s on another"
+
+	// A difference after New has no call to attach to, so New becomes the only step.
 	if d.at < 0 {
 		s.Steps = []story.Step{{Text: cmp.Or(s.Start, "New()")}}
 		s.Start = ""
@@ -227,6 +243,7 @@ func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 	if note := d.variation.note(); note != "" {
 		s.Notes = append(s.Notes, note)
 	}
+
 	switch {
 	case d.warning == privateWarning:
 		s.Notes = append(s.Notes, "That is a bug only if your server passes the field on. "+localAdvice+".")
@@ -240,6 +257,7 @@ func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 	case d.reply == nil:
 		s.Notes = append(s.Notes, localAdvice+".")
 	case len(d.fields) == 0 && !d.run.calls[d.at].query && !c.isFSM:
+		// Only the reply of an update differs, so the method may be a query that lacks its directive.
 		if reads, err := c.onlyReads(d.run.prefix(d.at + 1)); !reads || err != nil {
 			return err
 		}
@@ -253,6 +271,7 @@ const restoredFormat = "%s in the original, %s after Restore"
 
 const discardAdvice = "Restore must discard all earlier state: Raft calls it on a replica that lags."
 
+// explainSnapshot adds to the story s a step for Restore, the values in which the restored side differs, and advice.
 func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 	restore := story.Step{Text: "Restore(…) into a new instance", Changes: fieldLines(d.fields, restoredFormat)}
 	if d.trial.lag > 0 {
@@ -261,6 +280,8 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 	if d.keptByLagging {
 		restore.Changes = fieldLines(d.fields, "%s after Restore into a new instance, %s in this one")
 	}
+
+	// Name each unusual condition of the trial, since the difference may need it.
 	if d.trial.delay > 0 {
 		s.Notes = append(s.Notes, fmt.Sprintf("Restore reads the clock. It ran %s after Snapshot, as after a restart.",
 			roughly(d.trial.delay)))
@@ -310,7 +331,8 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 		s.Notes = append(s.Notes, c.lossAdvice())
 	}
 
-	// A long story omits its middle, which may have the snapshot.
+	// Restore follows Snapshot in the story. A long story omits its middle, which may have the snapshot, and Restore
+	// then follows the omission.
 	i := slices.IndexFunc(s.Steps, func(step story.Step) bool { return step.Text == snapshotText })
 	if i < 0 {
 		i = slices.IndexFunc(s.Steps, func(step story.Step) bool { return step.Omitted > 0 })
@@ -319,6 +341,7 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 	restore.Time = time.Duration(d.trial.restoreTime(&d.run.calls[d.trial.save]) - c.original.start)
 	s.Steps = slices.Insert(s.Steps, i+1, restore)
 
+	// A failure without a reply is that of a property, which gets a step of its own.
 	if d.failure != "" && d.reply == nil {
 		s.Steps = append(s.Steps, story.Step{Time: s.Steps[len(s.Steps)-1].Time,
 			Text: display.Shortened(d.failure) + ", but only after Restore"})

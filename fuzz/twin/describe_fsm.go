@@ -9,13 +9,17 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// The values of difference.failure for an update that fails only because of an overlap.
+// This file continues describe.go for the differences that only a raft.FSM has: those with an overlap (persist.go), in
+// fields after later calls, and in guessed getters.
+
 const (
+	// failedBeforePersist is the difference.failure of an update that fails only because a snapshot is open.
 	failedBeforePersist = "Apply before Persist"
-	failedAfterRestore  = "Apply after Restore"
+	// failedAfterRestore is the difference.failure of an update of the overlap that fails on the restored side.
+	failedAfterRestore = "Apply after Restore"
 )
 
-// overlapReason is reason for a difference with an overlap.
+// overlapReason is Checker.reason for a difference with an overlap.
 func overlapReason(d *difference) string {
 	switch d.failure {
 	case failedBeforePersist:
@@ -36,7 +40,8 @@ func overlapReason(d *difference) string {
 	case d.isLive:
 		return fmt.Sprintf(live+", and takes no lock, which is a data race", joinNames(d.lost))
 	}
-	return fmt.Sprintf("was persisted after later commands, and a replica that restores it and applies them differs in %s",
+	return fmt.Sprintf(
+		"was persisted after later commands, and a replica that restores it and applies them differs in %s",
 		joinNames(d.lost))
 }
 
@@ -44,6 +49,8 @@ func overlapReason(d *difference) string {
 func (c *Checker) explainOverlap(s *story.Story, d *difference) {
 	t := &d.trial
 	last := &s.Steps[len(s.Steps)-1]
+
+	// The last step is the message that persists the snapshot, unless an update has failed before it.
 	if d.failure != failedBeforePersist {
 		last.Text = "Persist(…) of that snapshot"
 	}
@@ -63,6 +70,7 @@ func (c *Checker) explainOverlap(s *story.Story, d *difference) {
 		last.Result = "error: " + display.Shortened(failureText(d.reply))
 	}
 
+	// The call of Snapshot itself is not in the run. It belongs before the first call of the overlap.
 	begin := story.Step{Text: snapshotText, Time: time.Duration(d.run.calls[t.begin()-1].time - c.original.start)}
 	i := slices.IndexFunc(s.Steps, func(step story.Step) bool { return step.Number > t.begin() })
 	s.Steps = slices.Insert(s.Steps, max(i, 0), begin)
@@ -85,7 +93,8 @@ func (c *Checker) explainLaterFields(s *story.Story, d *difference, restore *sto
 	return err
 }
 
-// lossAdvice returns the note for a field that Restore loses. A raft.FSM gets lines to accept, which hide less.
+// lossAdvice returns the note for a field that Restore loses. It does not suggest //lockstep:local for a raft.FSM,
+// which gets directives //lockstep:accept instead, since they hide less.
 func (p *Program) lossAdvice() string {
 	if p.isFSM {
 		return saveFix

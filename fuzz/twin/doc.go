@@ -12,11 +12,24 @@
 // twins need no second build or compilation. A twin that differs in package initialization is installed anew. All
 // others are saved states of the original's machine (machine.go).
 //
-// A raft.FSM also gets calls between Snapshot and Persist (persist.go), and its fields are judged (fields.go). A
-// difference that only memory shows ends no check (latent.go), and becomes a row (fielddiff.go). Probes find out whether
-// snapshots carry it, or a package variable (probe.go).
+// A raft.FSM also gets calls between Snapshot and Persist (persist.go), and its fields are judged (fields.go). A latent
+// difference ends no check (latent.go), and is reported as a field difference (fielddiff.go). Probes find out whether
+// snapshots carry a difference in a field or a package variable (probe.go).
 //
 // The same hooks let a replay look for a saved failure in further map orders (orders.go).
+//
+// # Terms
+//
+//   - A source is an input that differs between real replicas, such as map order or the clock (hooks.Source).
+//   - The original is the instance that runs a sequence first. A twin repeats its calls with one source varied.
+//   - A trial is one choice of where and how to call Snapshot and Restore. Its sides are the original, which takes the
+//     snapshot, and the instances that restore it. A lagging side has applied some of the calls before its Restore.
+//   - An overlap is the calls that a raft.FSM applies between Snapshot and Persist.
+//   - A latent difference is a difference in memory that no reply or snapshot has shown yet. Its shape says how the
+//     values differ, for example "lost" or "order" (accept.Shapes).
+//   - A field difference is a finding that is only a differing field.
+//   - Snapshots carry a difference between two states if it remains after each is saved and restored. A probe is that
+//     experiment.
 //
 // # Invariants
 //

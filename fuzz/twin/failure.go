@@ -14,22 +14,28 @@ import (
 	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 )
 
-// The limits on shrinking, as package runner counts work.
+// This file takes a difference from its discovery to its report: it shrinks the sequence, reproduces the difference in
+// the shorter one, and confirms it on new machines.
+
 const (
+	// violationWork limits the shrinking of a violation, as package runner counts work.
 	violationWork = 12_000_000_000
-	warningWork   = 500_000_000
+	// warningWork limits the shrinking of a warning.
+	warningWork = 500_000_000
 )
 
-// Violation shrinks a violation that c has found, and confirms it on new machines of the engine plain. If ctx
-// ends, it stops shrinking, but still confirms.
+// Violation shrinks a violation that c has found, and confirms it on new machines of plain, an engine without coverage
+// probes. If ctx ends, it stops shrinking, but still confirms.
 func (c *Checker) Violation(ctx context.Context, f *runner.Counterexample, plain *canister.Engine) (_ *runner.Failure,
 	err error) {
+	// The survey needs the whole sequence, since shrinking removes the calls that make other fields differ.
 	var others []string
 	if c.isFSM {
 		if others, err = c.survey(ctx, f); err != nil {
 			return nil, err
 		}
 	}
+
 	small, err := c.shrink(ctx, f, violationWork)
 	if err != nil {
 		return nil, err
@@ -43,7 +49,8 @@ func (c *Checker) Violation(ctx context.Context, f *runner.Counterexample, plain
 	return fresh.confirm(&small, func(d *difference) { d.surveyedFields = others })
 }
 
-// confirm reproduces a failure, and describes it after amend has added to its difference.
+// confirm reproduces a shrunk failure from its saved text, and describes it. amend may change the difference before
+// that. The result is not Confirmed if the difference does not repeat.
 func (c *Checker) confirm(small *shrunkFailure, amend func(*difference)) (*runner.Failure, error) {
 	defer c.original.mark()()
 
@@ -90,7 +97,8 @@ func (c *Checker) Warning(ctx context.Context, f *runner.Counterexample) (*runne
 	return v, err
 }
 
-// Hint returns the line that a search without --fail-on prints for a violation.
+// Hint returns the line that a search without --fail-on prints for a dependence on a source. It returns "" if f does
+// not repeat.
 func (c *Checker) Hint(f *runner.Counterexample) (string, error) {
 	defer c.original.mark()()
 	d, err := c.reproduce(f.Trace.Steps(), f.Key, &reproHint{})
@@ -105,14 +113,15 @@ func (c *Checker) Hint(f *runner.Counterexample) (string, error) {
 // shrunkFailure is a failure after shrinking.
 type shrunkFailure struct {
 	runner.Counterexample
-	// originalSize is its size before.
+	// originalSize is the number of steps before shrinking.
 	originalSize int
-	complete     bool
-	// note is that of shrink.PreferJSON.
+	// complete is set if shrinking has finished within its budget.
+	complete bool
+	// note is the note of shrink.PreferJSON, or "".
 	note string
 }
 
-// shrink returns a simpler failure with the key of f.
+// shrink returns a simpler failure with the key of f. work is its budget.
 func (c *Checker) shrink(ctx context.Context, f *runner.Counterexample, work uint64) (small shrunkFailure, err error) {
 	r, err := c.target.NewRunner(fsm.Config{Engine: c.engine})
 	if err != nil {
@@ -120,19 +129,20 @@ func (c *Checker) shrink(ctx context.Context, f *runner.Counterexample, work uin
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
 
+	// The shrinker knows nothing of twins. It applies each candidate to r, and a step Rest at the candidate's end runs
+	// the twins through r.Compare.
 	ended := *f
 	ended.Trace = nil
 	steps := sequence.Renumbered(append(f.Trace.Steps(), sequence.Step{Action: sequence.Rest}))
 	for _, s := range steps {
 		ended.Trace = ended.Trace.Then(s)
 	}
-	l := reproHintOf(c.known[f.Key], steps)
+	hint := reproHintOf(c.known[f.Key], steps)
 
-	// The shrinker applies each candidate to r, and the rest at its end runs the twins.
 	compare := func(t *sequence.Trace) (f2 *runner.Counterexample, work uint64, err error) {
 		defer c.original.mark()()
 		before := c.Work()
-		d, err := c.reproduce(t.Steps(), f.Key, &l)
+		d, err := c.reproduce(t.Steps(), f.Key, &hint)
 		if d != nil {
 			f2 = c.counterexample(d, "")
 		}
@@ -141,6 +151,8 @@ func (c *Checker) shrink(ctx context.Context, f *runner.Counterexample, work uin
 	r.Compare, r.SkipsChecks = compare, func() bool { return true }
 
 	best, complete, err := shrink.Minimize(r, &ended, work, func() bool { return ctx.Err() != nil })
+
+	// A failure with only the budget of a warning is not worth a search for values that JSON can send.
 	if err == nil && work > warningWork {
 		best, small.note, err = shrink.PreferJSON(ctx, r, best, shrink.JSONSources{})
 	}
@@ -149,22 +161,30 @@ func (c *Checker) shrink(ctx context.Context, f *runner.Counterexample, work uin
 	}
 
 	small.Counterexample = *best
-	small.Trace = best.Trace.Before
+	small.Trace = best.Trace.Before // without the Rest
 	small.originalSize = f.Trace.Size()
 	small.complete = complete
 	return small, nil
 }
 
-// reproHint is what an earlier reproduction of a difference has shown, so that the next need not try everything.
+// reproHint says where an earlier reproduction has found a difference, so that the next one need not try every source
+// or trial. It names calls by their labels, since shrinking changes their indexes.
 type reproHint struct {
-	found  bool
+	// found is false if there was no earlier reproduction.
+	found bool
+	// source is the source to vary, or hooks.None for all.
 	source hooks.Source
-	trial  trial
-	// These have the labels of the calls before Snapshot, before its bytes are written, and before Restore.
-	beforeSnapshot, beforePersist, beforeRestore []int
+	// trial is the trial to repeat. Its positions are computed anew from the labels below.
+	trial trial
+	// beforeSnapshot holds the labels of the calls before Snapshot.
+	beforeSnapshot []int
+	// beforePersist holds the labels of the calls before the snapshot's bytes are written.
+	beforePersist []int
+	// beforeRestore holds the labels of the calls that a lagging side applies before Restore.
+	beforeRestore []int
 }
 
-// reproHintOf returns the lead for the steps of a Finding, which the trial t has shown.
+// reproHintOf returns the hint for the steps of a Finding that the trial t has shown.
 func reproHintOf(t *trial, steps []sequence.Step) reproHint {
 	var labels []int
 	for _, s := range steps {
@@ -172,11 +192,13 @@ func reproHintOf(t *trial, steps []sequence.Step) reproHint {
 			labels = append(labels, s.Label)
 		}
 	}
-	return reproHint{found: true, trial: *t, beforeSnapshot: labels[:t.begin()], beforePersist: labels[:t.save], beforeRestore: labels[:t.lag]}
+	return reproHint{found: true, trial: *t, beforeSnapshot: labels[:t.begin()], beforePersist: labels[:t.save],
+		beforeRestore: labels[:t.lag]}
 }
 
-// reproduce returns the difference with the key k that steps show, or nil. It tries only what l says, and updates l.
-func (c *Checker) reproduce(steps []sequence.Step, k runner.Key, l *reproHint) (*difference, error) {
+// reproduce returns the difference with the key k that steps show, or nil. It tries only what hint allows, and updates
+// hint if it finds the difference.
+func (c *Checker) reproduce(steps []sequence.Step, k runner.Key, hint *reproHint) (*difference, error) {
 	r, err := c.record(c.ownSteps(steps))
 	if err != nil {
 		return nil, err
@@ -185,29 +207,31 @@ func (c *Checker) reproduce(steps []sequence.Step, k runner.Key, l *reproHint) (
 	found, err := c.collect(func(other runner.Key) bool { return other == k }, func() error {
 		switch {
 		case k.Problem == sequence.ProblemNondeterminism:
-			return c.checkSources(r, l.source)
-		case !l.found:
+			return c.checkSources(r, hint.source)
+		case !hint.found:
 			return c.checkAllSnapshots(r, func() bool { return len(c.found) > 0 })
 		}
 
-		t := l.trial
-		t.save = r.countUntil(l.beforePersist)
+		// Repeat the hint's trial at the positions that its calls have in this sequence.
+		t := hint.trial
+		t.save = r.countUntil(hint.beforePersist)
 		if t.overlap > 0 {
-			return c.tryOverlap(r, t.save, t.save-r.countUntil(l.beforeSnapshot))
+			return c.tryOverlap(r, t.save, t.save-r.countUntil(hint.beforeSnapshot))
 		}
-		return c.runTrial(r, t, slices.Compact([]int{0, min(r.countUntil(l.beforeRestore), t.save)}))
+		return c.runTrial(r, t, slices.Compact([]int{0, min(r.countUntil(hint.beforeRestore), t.save)}))
 	})
 	if len(found) == 0 {
 		return nil, err
 	}
 
 	d := found[0]
-	*l = reproHint{found: true, source: d.variation.source, trial: d.trial, beforePersist: d.run.labels(d.trial.save),
-		beforeSnapshot: d.run.labels(d.trial.begin()), beforeRestore: d.run.labels(d.trial.lag)}
+	*hint = reproHint{found: true, source: d.variation.source, trial: d.trial,
+		beforePersist: d.run.labels(d.trial.save), beforeSnapshot: d.run.labels(d.trial.begin()),
+		beforeRestore: d.run.labels(d.trial.lag)}
 	return d, err
 }
 
-// labels returns those of the first n calls.
+// labels returns the labels of the first n calls.
 func (r *run) labels(n int) (labels []int) {
 	for i := range n {
 		labels = append(labels, r.calls[i].trace.Label)

@@ -16,33 +16,47 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// latentExample is the shortest example of a latent difference in one check and shape, which no directive accepts.
+// This file reports latent differences. A check records the shortest example of each. At the end, the examples of a
+// field are grouped into a field difference, which is shrunk, confirmed, and printed in the table of fields with the
+// directives that would accept it.
+
+// latentExample is the shortest known sequence that shows a latent difference in one check and shape. No directive
+// accepts that difference.
 type latentExample struct {
 	gostate.Latent
+	// example holds the sequence and the key of the difference.
 	example *runner.Counterexample
-	trial   trial
-	// line is the directive to print, and names is as difference.latentFindings.
-	line  accept.Finding
+	// trial is the trial that has shown the difference, or zero for nondeterminism.
+	trial trial
+	// line is the finding in the directive that is printed for the user.
+	line accept.Finding
+	// names lists all findings by which a directive can accept the difference (see latentFindings).
 	names []accept.Finding
-	// cause is the sentence of the example without its field.
+	// cause is the example's reason with the name of the field left out, so that fields can be grouped by it.
 	cause string
-	// rank orders the observations of a field. The first is its example, and lines may cover those after them.
+	// rank orders the examples of one field. The lowest is shown, and its directive may cover the later ones.
 	rank int
 }
 
-// fieldDiff is a field that differs with no consequence found. It has one for each problem, which Result.Arrange joins.
+// fieldDiff is a field that differs with no consequence found. A field has one fieldDiff for nondeterminism and one for
+// snapshots, at most. Result.Arrange merges the two.
 type fieldDiff struct {
+	// latentExample is the example of the lowest rank.
 	*latentExample
-	lines     []accept.Finding
+	// lines holds the findings of the directives that accept all examples of this fieldDiff.
+	lines []accept.Finding
+	// suspected is set if the field differed before a violation.
 	suspected bool
-	// paths is from Checker.latentPaths. Only the first row of a field has it.
+	// paths is the field's entry in Checker.latentPaths. Only the first fieldDiff of a field has it.
 	paths []string
-	// sameCause has the fields of all rows with its cause. Their sentences all name those.
+	// sameCause lists the fields of all field differences with the same cause. The sentence of each names them all.
 	sameCause []string
 }
 
-// recordLatent records the latent difference of d, unless it is accepted.
+// recordLatent keeps d as the example of its latent difference, unless a directive accepts that or the known example is
+// no longer.
 func (c *Checker) recordLatent(d *difference) {
+	// This comes before the directives are consulted, so that they do not change the course of a search.
 	trace := d.run.traceUntil(d.at + 1)
 	if c.known[d.key] == nil {
 		c.known[d.key] = new(d.trial)
@@ -63,13 +77,16 @@ func (c *Checker) recordLatent(d *difference) {
 	o := &latentExample{Latent: *d.latent, example: c.counterexample(d, ""), trial: d.trial, names: names,
 		line:  accept.Finding{Check: d.check(), Subject: d.latent.Subject, Shapes: d.latent.Shape},
 		cause: c.reason(&unnamed, ""), rank: d.rank()}
+
 	c.latentExamples[d.key] = o
 	if old == nil && c.FoundRow != nil {
-		c.FoundRow(asFieldDiff(c.target.Describe(o.example), &fieldDiff{latentExample: o, lines: []accept.Finding{o.line}}))
+		c.FoundRow(asFieldDiff(c.target.Describe(o.example),
+			&fieldDiff{latentExample: o, lines: []accept.Finding{o.line}}))
 	}
 }
 
-// rank returns observation.rank. A source of nondeterminism comes first, since it has a line of code to name.
+// rank returns the latentExample.rank of d. Nondeterminism comes first, since it has a line of code to name. Then come
+// differences directly after a snapshot, after later calls, and after an overlap.
 func (d *difference) rank() int {
 	switch {
 	case d.key.Problem == sequence.ProblemNondeterminism:
@@ -96,8 +113,9 @@ func (c *Checker) LearnRows(other *Checker) {
 	}
 }
 
-// uncoveredFieldDiffs returns the rows of the observations that the given lines do not cover.
-func (c *Checker) uncoveredFieldDiffs(lines []accept.Finding) (rows []*fieldDiff) {
+// uncoveredFieldDiffs groups the latent examples into field differences, sorted by field. It leaves out each example
+// that is covered by one of lines, or by the directive of an earlier example.
+func (c *Checker) uncoveredFieldDiffs(lines []accept.Finding) (diffs []*fieldDiff) {
 	byName := func(a, b accept.Finding) int { return cmp.Compare(a.String(), b.String()) }
 	sorted := slices.SortedFunc(maps.Values(c.latentExamples), func(a, b *latentExample) int {
 		return cmp.Or(cmp.Compare(a.Subject, b.Subject), a.rank-b.rank, cmp.Compare(a.Shape, b.Shape),
@@ -108,32 +126,37 @@ func (c *Checker) uncoveredFieldDiffs(lines []accept.Finding) (rows []*fieldDiff
 		if slices.ContainsFunc(lines, func(l accept.Finding) bool { return slices.ContainsFunc(o.names, l.Covers) }) {
 			continue
 		}
-		if len(rows) == 0 || rows[len(rows)-1].Subject != o.Subject {
-			rows = append(rows, &fieldDiff{latentExample: o, paths: c.latentPaths[o.Subject]})
-		} else if rows[len(rows)-1].example.Problem != o.example.Problem {
-			rows = append(rows, &fieldDiff{latentExample: o})
+
+		// The examples of a field are adjacent, and their ranks put nondeterminism before snapshots.
+		if len(diffs) == 0 || diffs[len(diffs)-1].Subject != o.Subject {
+			diffs = append(diffs, &fieldDiff{latentExample: o, paths: c.latentPaths[o.Subject]})
+		} else if diffs[len(diffs)-1].example.Problem != o.example.Problem {
+			diffs = append(diffs, &fieldDiff{latentExample: o})
 		}
-		last := rows[len(rows)-1]
+		last := diffs[len(diffs)-1]
 		last.lines = accept.Union(last.lines, o.line)
 		lines = accept.Union(lines, o.line)
 	}
-	return rows
+	return diffs
 }
 
-// resolveFieldDiffs returns the rows to report with the violations. If only one field has differed before a violation, that
-// violation takes over the field's line for its own check.
+// resolveFieldDiffs returns the field differences to report in addition to the violations, and settles the suspects of
+// those violations. If only one field has differed before a violation, that field is the likely cause, so the violation
+// takes over its directive for the same check.
 func (c *Checker) resolveFieldDiffs(violations []*runner.Failure) []*fieldDiff {
-	violations = slices.DeleteFunc(slices.Clone(violations), func(v *runner.Failure) bool { return v.Canister != c.Name })
+	violations = slices.DeleteFunc(slices.Clone(violations),
+		func(v *runner.Failure) bool { return v.Canister != c.Name })
 	var lines []accept.Finding
 	for _, v := range violations {
 		lines = append(lines, v.Findings...)
 	}
 
-	var ofRows []accept.Finding
+	var uncovered []accept.Finding
 	for _, r := range c.uncoveredFieldDiffs(lines) {
-		ofRows = append(ofRows, r.lines...)
+		uncovered = append(uncovered, r.lines...)
 	}
 
+	// A suspect with shapes is a latent difference. It stays with its violation only if it is the sole suspect.
 	suspected := map[string]bool{}
 	for _, v := range violations {
 		suspects := v.Suspects
@@ -146,38 +169,40 @@ func (c *Checker) resolveFieldDiffs(violations []*runner.Failure) []*fieldDiff {
 
 			suspected[s.Subject] = true
 			isOwn := func(l accept.Finding) bool { return l.Check == s.Check && l.Subject == s.Subject }
-			if i := slices.IndexFunc(ofRows, isOwn); i >= 0 && len(suspects) == 1 {
-				v.Suspects = []accept.Finding{ofRows[i]}
+			if i := slices.IndexFunc(uncovered, isOwn); i >= 0 && len(suspects) == 1 {
+				v.Suspects = []accept.Finding{uncovered[i]}
 				v.Findings = accept.Union(v.Suspects, v.Findings...)
-				lines = append(lines, ofRows[i])
+				lines = append(lines, uncovered[i])
 			}
 		}
 	}
 
-	rows := c.uncoveredFieldDiffs(lines)
+	// Group again, without the directives that violations have taken over.
+	diffs := c.uncoveredFieldDiffs(lines)
 	byCause := map[string][]string{}
-	for _, r := range rows {
+	for _, r := range diffs {
 		byCause[r.cause] = addNames(byCause[r.cause], topField(r.Field))
 	}
-	for _, r := range rows {
+	for _, r := range diffs {
 		r.suspected = suspected[r.Subject]
 		r.sameCause = byCause[r.cause]
 	}
-	return rows
+	return diffs
 }
 
-// FieldDiff is the failure for a field that differs with no consequence found, and its example before shrinking.
+// FieldDiff is the failure for a field that differs with no consequence found.
 type FieldDiff struct {
 	*runner.Failure
+	// Origin is the example before shrinking.
 	Origin *runner.Counterexample
 }
 
-// Rows is like Violation for the latent differences that c has seen. It also completes the findings of the violations.
-// All rows together get at most the work of one violation.
+// Rows shrinks and confirms the field differences that c has seen, as Violation does. It also completes the findings of
+// the violations. All field differences together get at most the work of one violation.
 func (c *Checker) Rows(ctx context.Context, violations []*runner.Failure, plain *canister.Engine) (list []FieldDiff,
 	err error) {
-	rows := c.resolveFieldDiffs(violations)
-	if len(rows) == 0 {
+	diffs := c.resolveFieldDiffs(violations)
+	if len(diffs) == 0 {
 		return nil, nil
 	}
 
@@ -189,9 +214,9 @@ func (c *Checker) Rows(ctx context.Context, violations []*runner.Failure, plain 
 	c.reproducesFieldDiff, fresh.reproducesFieldDiff = true, true
 	defer func() { c.reproducesFieldDiff = false }()
 
-	for _, r := range rows {
-		c.known[r.example.Key] = &r.trial
-		small, err := c.shrink(ctx, r.example, violationWork/uint64(max(len(rows), 4)))
+	for _, r := range diffs {
+		c.known[r.example.Key] = &r.trial // shrink starts from it, and the example may be another checker's
+		small, err := c.shrink(ctx, r.example, violationWork/uint64(max(len(diffs), 4)))
 		if err != nil {
 			return nil, err
 		}
@@ -204,7 +229,8 @@ func (c *Checker) Rows(ctx context.Context, violations []*runner.Failure, plain 
 	return list, nil
 }
 
-// replayFieldDiffs is Rows for the replays of one sequence. It then forgets them, so that the next is judged by itself.
+// replayFieldDiffs is like Rows after the replay of one sequence, but does not shrink. It then forgets the examples, so
+// that the next sequence is judged by itself.
 func (c *Checker) replayFieldDiffs(violations []*runner.Failure) (list []*runner.Failure, _ error) {
 	c.reproducesFieldDiff = true
 	defer func() { c.reproducesFieldDiff = false }()
@@ -221,13 +247,14 @@ func (c *Checker) replayFieldDiffs(violations []*runner.Failure) (list []*runner
 	return list, nil
 }
 
-// adopt makes d the example of r.
+// adopt takes the values of r from d, its reproduction, and makes the sentence of d name all fields with the same
+// cause.
 func (r *fieldDiff) adopt(d *difference) {
 	r.Latent = *d.latent
 	d.lost = r.sameCause
 }
 
-// asFieldDiff makes v the failure of r, and returns it.
+// asFieldDiff gives v the field and the findings of r, and returns v.
 func asFieldDiff(v *runner.Failure, r *fieldDiff) *runner.Failure {
 	v.Name = strings.TrimSuffix(v.Name, string(v.Problem)) + "field"
 	v.Findings = r.lines

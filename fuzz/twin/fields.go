@@ -8,15 +8,17 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 )
 
-// The Apply of a raft.FSM often returns nothing, and its readers use the fields directly. So for such a program a field
-// that differs after Restore fails by itself: as a violation if snapshots carry the difference, and otherwise as a row.
+// The Apply of a raft.FSM often returns nothing, and its readers use the fields directly. So for such a program, a
+// field that differs after Restore is a failure even if no reply shows it. It is a violation if snapshots carry the
+// difference, and otherwise a field difference.
 
-// checkSnapshotMutation reports a snapshot that has changed the machine's fields, unless that is known. Replicas take their
-// snapshots at different indexes.
+// checkSnapshotMutation reports a violation if taking the snapshot that ends saved has changed the machine's fields,
+// unless that violation is known. Replicas take their snapshots at different indexes, so they would diverge.
 func (c *Checker) checkSnapshotMutation(saved *run, t trial) (reported bool, _ error) {
 	before, after := saved.before(t.save), &saved.calls[t.save].outcome
 	rules := c.withAcceptedFields(gostate.TwinOptions{}, accept.Snapshot)
-	found, err := c.compareAndProbeWith(c.diff, statePair{check: accept.Snapshot, a: before, b: after, other: c.original}, rules)
+	found, err := c.compareAndProbeWith(c.diff,
+		statePair{check: accept.Snapshot, a: before, b: after, other: c.original}, rules)
 	if err != nil {
 		return false, err
 	}
@@ -34,16 +36,18 @@ func (c *Checker) checkSnapshotMutation(saved *run, t trial) (reported bool, _ e
 	return true, nil
 }
 
+// reportLatent reports a copy of d for each latent difference that a snapshot has caused.
 func (c *Checker) reportLatent(d difference, latent []gostate.Latent) {
 	for _, d := range c.latentDifferences(sequence.ProblemSnapshots, d, latent) {
 		c.report(d)
 	}
 }
 
-// snapshotMutated is the difference.failure of checkSaver.
+// snapshotMutated is the difference.failure of checkSnapshotMutation.
 const snapshotMutated = "Snapshot changes the machine"
 
-// checkRestored reports the differences of side from the one that has saved, and returns whether they end the trial.
+// checkRestored reports the fields and package variables in which side differs from the original directly after
+// Restore. It returns whether they end the trial.
 func (c *Checker) checkRestored(saved *run, side *restoredSide) (lost bool, _ error) {
 	if err := c.checkRestoredLatent(saved, side); err != nil {
 		return false, err
@@ -63,8 +67,8 @@ func (c *Checker) checkRestored(saved *run, side *restoredSide) (lost bool, _ er
 	return len(kept) > 0, err
 }
 
-// checkRestoredLatent reports the latent differences of side. One that lags is compared with the new instance: a cache may be
-// lost, but that does not excuse a stale one.
+// checkRestoredLatent reports the latent differences of side. A lagging side is compared with the new instance that has
+// restored the same snapshot: a cache may be lost, but that does not excuse a stale cache.
 func (c *Checker) checkRestoredLatent(saved *run, side *restoredSide) error {
 	d := difference{run: saved, at: side.save, trial: side.trial}
 	if side.fresh == nil || len(side.latent)+len(side.fresh.latent) == 0 {
@@ -72,6 +76,7 @@ func (c *Checker) checkRestoredLatent(saved *run, side *restoredSide) error {
 		return nil
 	}
 
+	// The fields in side.paths are violations already. Any other difference counts as latent.
 	rules := c.withAcceptedFields(side.rules(), accept.Restore)
 	rules.IsLatent = func(field string) bool {
 		return !slices.ContainsFunc(side.paths, func(path string) bool { return isWithin(field, path) })
@@ -82,11 +87,13 @@ func (c *Checker) checkRestoredLatent(saved *run, side *restoredSide) error {
 	return err
 }
 
-// checkLaterFields compares the fields after the i-th call of r with o, the outcome on a restored side. A call may have
-// read a latent difference, or something that is not compared, such as a field that is wrongly local.
+// checkLaterFields compares the original's fields after the i-th call of r with o, the outcome of that call on a
+// restored side. The calls since Restore may have read a field with a latent difference, or something that is not
+// compared, such as a field that is wrongly marked as local.
 func (c *Checker) checkLaterFields(r *run, i int, side *restoredSide, o *outcome) error {
 	rules := c.withAcceptedFields(side.rules(), side.laterChecks()...)
-	found, err := c.compareAndProbe(statePair{check: afterCalls, a: &r.calls[i].outcome, b: o, other: c.original}, rules)
+	found, err := c.compareAndProbe(
+		statePair{check: afterCalls, a: &r.calls[i].outcome, b: o, other: c.original}, rules)
 	if err != nil {
 		return err
 	}
@@ -96,6 +103,8 @@ func (c *Checker) checkLaterFields(r *run, i int, side *restoredSide, o *outcome
 	if !found.Differ() && len(latent) == 0 {
 		return nil
 	}
+
+	// Restore is not to blame if the calls depend on an order anyway.
 	if s, err := c.stabilityIn(d.run, &side.trial); s == different || err != nil {
 		return err
 	}
@@ -113,14 +122,16 @@ func (c *Checker) checkLaterFields(r *run, i int, side *restoredSide, o *outcome
 	return nil
 }
 
-// afterCalls is the pair.check of checkLaterFields, so that the comparisons after Restore do not use up its probes.
+// afterCalls is the statePair.check of checkLaterFields. Probes are rationed by check, so the comparisons directly
+// after Restore do not use up the probes of this one.
 const afterCalls = accept.Restore + " and calls"
 
-// laterLatent returns the wanted differences for the latent differences that calls have added to those of side.
+// laterLatent returns a copy of d for each wanted latent difference that calls have added since the Restore of side. It
+// leaves out those within a field that differed already.
 func (c *Checker) laterLatent(d difference, side *restoredSide, latent []gostate.Latent) []*difference {
 	d.followsEarlierDiff = side.hasExcusedDiff || len(side.latent)+len(side.paths) > 0
 	return slices.DeleteFunc(c.latentDifferences(sequence.ProblemSnapshots, d, latent), func(d *difference) bool {
-		// A line for an order or an empty collection must not hide a later loss.
+		// An earlier difference only in order or emptiness does not count: its directive must not hide a later loss.
 		isCause := func(l gostate.Latent) bool { return l.Shape&accept.Wide != 0 && isWithin(d.latent.Field, l.Field) }
 		return slices.ContainsFunc(side.latent, isCause) || !c.wanted(d.key)
 	})

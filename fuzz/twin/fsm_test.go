@@ -140,7 +140,7 @@ func TestSearchSavesSmallStates(t *testing.T) {
 	// JSON replaces the invalid byte in a key. The sequence has none, and a call after Restore cannot show that.
 	c := machineChecker(t, "")
 	searchSnapshots(t, c, entries("+a +b"), entries(`+\ff`))
-	wantAll(t, rowsText(t, c), "leaves counts different")
+	wantAll(t, fieldDiffsText(t, c), "leaves counts different")
 }
 
 func TestKnownLossIsNotBlamedOnAnOverlap(t *testing.T) {

@@ -24,8 +24,8 @@ func confirmedText(t *testing.T, c *Checker, f *runner.Counterexample) string {
 	return textOf(v)
 }
 
-// rowsText returns the names, the findings and the stories of the rows of a search.
-func rowsText(t *testing.T, c *Checker) (text string) {
+// fieldDiffsText returns the names, the findings and the stories of the field differences of a search.
+func fieldDiffsText(t *testing.T, c *Checker) (text string) {
 	t.Helper()
 	rows, err := c.Rows(t.Context(), nil, c.engine)
 	must(t, err)
@@ -52,7 +52,7 @@ func TestLatentDifferencesAreRows(t *testing.T) {
 	}
 
 	c.LearnRows(other)
-	wantAll(t, rowsText(t, c),
+	wantAll(t, fieldDiffsText(t, c),
 		"app-field [clock: changed stats.last] app.Apply depends on the clock (machine.go:",
 		"[Restore: lost,kept stats.last] app.Restore",
 		"[Restore: gained stats.restores]", "Snapshot: gained stats.snapshots",
@@ -138,7 +138,7 @@ func TestViolationComesWithTheRowsOfOtherChecks(t *testing.T) {
 		t.Fatalf("findings: %v", findings)
 	}
 	wantAll(t, confirmedText(t, c, findings[0].Counterexample), "serial")
-	wantAll(t, rowsText(t, c), "clock: changed machine.cache", "Restore: lost,kept machine.notes")
+	wantAll(t, fieldDiffsText(t, c), "clock: changed machine.cache", "Restore: lost,kept machine.notes")
 }
 
 func TestEmptyCollectionHidesNoLaterLoss(t *testing.T) {
@@ -148,7 +148,7 @@ func TestEmptyCollectionHidesNoLaterLoss(t *testing.T) {
 	must(t, err)
 	_, err = c.findNew(func() error { return c.runTrial(r, trial{save: 1}, []int{0}) })
 	must(t, err)
-	wantAll(t, rowsText(t, c), "[Restore: changed machine.groups]")
+	wantAll(t, fieldDiffsText(t, c), "[Restore: changed machine.groups]")
 }
 
 func TestGuessedGetterEndsNoSearch(t *testing.T) {

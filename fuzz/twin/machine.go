@@ -14,7 +14,11 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
 )
 
-// reads has, for each source, 0 if it was not read, and otherwise one more than the largest hooks.Read.Size.
+// This file runs messages on one installation of a program. It records which sources each message reads, and keeps the
+// state after it, so that a check can return to any point of a run.
+
+// reads holds a number for each source: 0 if the source was not read, and otherwise one more than the largest
+// hooks.Read.Size, which is the size of a ranged map.
 type reads [hooks.Sources]int
 
 func (r *reads) add(other reads) {
@@ -23,34 +27,41 @@ func (r *reads) add(other reads) {
 	}
 }
 
-// outcome is the result of a call on one side, and the state after it.
+// outcome is the result of a call on one instance, and the state after the call.
 type outcome struct {
 	result fsm.Result
-	reads  reads
+	// reads says which sources the call has read.
+	reads reads
 	// sites has the reads with their stacks, if the call was traced.
-	sites  []hooks.Read
-	state  *runner.State
+	sites []hooks.Read
+	// state lets the machine return to this point. It is valid until the outcome is released (see mark).
+	state *runner.State
+	// memory is the program's memory in state, from which fields are read.
 	memory gostate.Memory
-	// results is a memory with the Go values of the reply, or nil if the message has all of them.
+	// results is a memory that holds the Go values of the reply. It is nil if the reply's message contains them in
+	// full.
 	results *gostate.Memory
 }
 
 // machine is an installation of a program.
 type machine struct {
 	*runner.Runner
-	name  string
-	start int64 // the time of the installation
+	// name is the name of the program's canister.
+	name string
+	// start is the time of the installation, in nanoseconds since 1970.
+	start int64
 	// initial is the outcome of package initialization and New, which are always traced.
 	initial outcome
 
 	// pending collects the reads of the running message.
 	pending outcome
-	// kept has the states of all outcomes that are still needed. The pages of others are freed at collectAt pages.
-	kept      []fsm.SavedState
+	// kept holds the states of all outcomes that are still needed, oldest first.
+	kept []fsm.SavedState
+	// collectAt is the number of pages above which the pages of released outcomes are freed.
 	collectAt uint64
 }
 
-// collectPages is the garbage that a machine may hold: 16 MiB. A checker has up to a dozen machines.
+// collectPages is the number of unused pages that a machine may hold: 16 MiB. A checker has up to a dozen machines.
 const collectPages = 4 << 10
 
 // installWork is the cost of a machine beyond its pages, as package runner counts it.
@@ -60,7 +71,8 @@ const installWork = 10_000_000
 func (p *Program) install(engine *canister.Engine, s hooks.Settings) (*machine, error) {
 	m := &machine{name: p.Name}
 	s.Mode |= hooks.Trace
-	r, err := p.target.NewRunnerWith(fsm.Config{Engine: engine, CanisterLog: m.handleLogLine}, []string{p.Name}, Variable(s))
+	r, err := p.target.NewRunnerWith(fsm.Config{Engine: engine, CanisterLog: m.handleLogLine},
+		[]string{p.Name}, Variable(s))
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +83,8 @@ func (p *Program) install(engine *canister.Engine, s hooks.Settings) (*machine, 
 	r.Work += installWork + r.Pages*runner.PageWork
 	m.collectAt = r.Pages + collectPages
 
-	// The runtime and package guest read every source as they start, but the zone only for a time in New's argument.
+	// The runtime and package guest read every source as they start, so only the reads with a line in the program or
+	// its libraries count. The time zone is the exception: they read it only for a time in New's argument.
 	sites := slices.DeleteFunc(m.pending.sites, func(r hooks.Read) bool {
 		return p.place(r) == "" && r.Source != hooks.Zone
 	})
@@ -88,12 +101,14 @@ func Variable(s hooks.Settings) fsm.Variable {
 	return fsm.Variable{Name: hooks.Variable, Value: hex.EncodeToString(s.Encode())}
 }
 
+// handleLogLine receives the module's log, through which the hooks report their reads.
 func (m *machine) handleLogLine(_ fsm.CanisterID, line string) {
 	if r, ok := hooks.ParseRead(line); ok {
 		m.recordRead(r)
 	}
 }
 
+// recordRead adds r to the reads of the running message.
 func (m *machine) recordRead(r hooks.Read) {
 	m.pending.reads[r.Source] = max(m.pending.reads[r.Source], r.Size+1)
 	if len(r.Stack) > 0 {
@@ -101,7 +116,7 @@ func (m *machine) recordRead(r hooks.Read) {
 	}
 }
 
-// outcome ends a message, and keeps the state.
+// outcome returns the outcome of the message that has just ended, and saves the current state in it.
 func (m *machine) outcome(result fsm.Result) outcome {
 	o := m.pending
 	m.pending = outcome{}
@@ -116,7 +131,8 @@ func (m *machine) outcome(result fsm.Result) outcome {
 	return o
 }
 
-// mark returns a function that gives up the outcomes that were made since, and frees their pages if that is due.
+// mark returns a function that releases the outcomes made since the call of mark, and frees their pages if that is due.
+// Callers write defer m.mark()().
 func (m *machine) mark() (release func()) {
 	n := len(m.kept)
 	return func() {
@@ -128,15 +144,17 @@ func (m *machine) mark() (release func()) {
 	}
 }
 
-// waitUntil lets time pass, unless it is later already.
+// waitUntil advances the clock to t, in nanoseconds since 1970. The clock never goes back, nor beyond runner.LastTime.
 func (m *machine) waitUntil(t int64) {
 	m.Explorer.Wait(max(0, min(t, runner.LastTime)-m.Explorer.Time()))
 }
 
-// errTooSlow reports a call that has run out of fuel on one side. Behind another Raft there is no fuel.
+// errTooSlow reports a call that has run out of fuel on one side. That is no difference, since a program behind another
+// Raft has no fuel limit.
 var errTooSlow = errors.New("a call takes too long")
 
-// send delivers the message of c, as often as the original has received it.
+// send delivers the message of c with the settings s, as often as the original has received it. The settings travel as
+// the message's caller.
 func (m *machine) send(c *call, s hooks.Settings) (_ outcome, err error) {
 	var result fsm.Result
 	for range max(c.times, 1) {

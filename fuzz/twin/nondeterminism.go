@@ -11,6 +11,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 )
 
+// This file has the check for nondeterminism. For each source that the original has read, twins repeat its calls with
+// that source varied (variation.go), and their replies and fields must equal the original's.
+
 // Nondeterminism runs a sequence of a search on twins. It returns the differences that it has not returned before.
 func (c *Checker) Nondeterminism(t *sequence.Trace) ([]Finding, error) {
 	return c.findNew(func() error {
@@ -30,18 +33,21 @@ func (c *Checker) Glance(t *sequence.Trace) ([]Finding, error) {
 	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Warning }), err
 }
 
-// glancedVariations is the number of variations of a source that Glance tries, and at most one is reinstalled.
+// glancedVariations is the number of variations of a source that Glance tries on the original's machine. It tries at
+// most one more on a reinstalled machine.
 const glancedVariations = 3
 
-// Window is the number of calls at the end of a search's sequence in which twins always differ.
+// Window is the number of calls at the end of a search's sequence in which twins always vary their source.
 const Window = 16
 
-// wholeEvery says how often they differ in all calls.
+// wholeEvery is the number of sequences of a search for each one whose twins vary their source in all calls.
 const wholeEvery = 5
 
-// checkSources runs the twins of r. only, unless it is None, is the one source to vary.
+// checkSources runs the twins of r, up to the first violation. only, unless it is hooks.None, is the one source to
+// vary.
 func (c *Checker) checkSources(r *run, only hooks.Source) error {
-	// What is new in a search's sequence is its end. Only every few times do twins differ from its beginning.
+	// The new part of a search's sequence is its end. So twins usually vary only the last Window calls, and leave
+	// initialization alone.
 	initial := r.initial.reads
 	whole := len(r.calls) <= Window || c.searchedSequences%wholeEvery == 1 && (!c.Deep || len(r.calls) <= usualSteps)
 	if c.searching && !whole {
@@ -72,6 +78,7 @@ func (c *Checker) checkSources(r *run, only hooks.Source) error {
 		}
 	}
 
+	// Only a sequence whose check was not interrupted counts for the verdict.
 	if !c.ended() {
 		if !c.isFSM { // raft and the libraries of a server read every source as they start
 			read.add(initial)
@@ -81,6 +88,7 @@ func (c *Checker) checkSources(r *run, only hooks.Source) error {
 	return nil
 }
 
+// glanced returns the variations in list that Glance tries. The reinstalled variations must come last in list.
 func glanced(list []variation) []variation {
 	shared := slices.IndexFunc(list, func(v variation) bool { return v.reinstalled })
 	if shared < 0 {
@@ -89,17 +97,20 @@ func glanced(list []variation) []variation {
 	return slices.Concat(list[:min(shared, glancedVariations)], list[shared:min(shared+1, len(list))])
 }
 
-// twin is a variation under way.
+// twin is an instance that repeats the calls of a run with one source varied.
 type twin struct {
 	variation
 	*machine
+	// run is the original's run.
 	run *run
-	// first is the index of the first call that may differ, and outcomes has those of the calls from it on.
-	first    int
+	// first is the index of the first call that the twin runs. It shares the earlier calls with the original.
+	first int
+	// outcomes holds the twin's outcome of each call from first on.
 	outcomes []outcome
 }
 
-// withTwin calls use with a twin of r, in the state before its first call that may differ.
+// withTwin calls use with a twin of r, in the state before its first call that may differ. An errTooSlow from use is
+// only counted.
 func (c *Checker) withTwin(r *run, v variation, use func(*twin) error) (err error) {
 	t := &twin{variation: v, machine: c.original, run: r}
 	start := r.initial
@@ -114,6 +125,8 @@ func (c *Checker) withTwin(r *run, v variation, use func(*twin) error) (err erro
 		}
 		start = &t.initial
 	} else if !actsLater(v.source) || r.initial.reads[v.source] == 0 {
+		// Nothing differs before the first read of the source, so the twin starts from the original's state there. That
+		// does not hold if initialization has started a timer or a goroutine.
 		isRead := func(c call) bool { return c.reads[v.source] > 0 }
 		t.first = r.window + max(0, slices.IndexFunc(r.calls[r.window:], isRead))
 		start = r.before(t.first)
@@ -136,7 +149,8 @@ func (t *twin) next() (*outcome, error) {
 	settings, time := t.at(t.run, t.first, i)
 	t.waitUntil(time)
 
-	// Only timers may notice the machine's other time. A read of the clock would otherwise be blamed on one.
+	// To vary timers, the machine's own time differs. Drift hides that from the program's clock, or a plain read of the
+	// clock would be blamed on a timer.
 	if t.source == hooks.Timer {
 		settings.Drift = t.run.calls[i].time - t.Explorer.Time()
 	}
@@ -146,14 +160,14 @@ func (t *twin) next() (*outcome, error) {
 	return &o, err
 }
 
-// reads reports whether an outcome of the twin or the original has read what the twin varies.
+// reads reports whether one of the outcomes has read the source that v varies.
 func (v *variation) reads(outcomes ...*outcome) bool {
 	return slices.ContainsFunc(outcomes, func(o *outcome) bool {
 		return o.reads[v.source] > 0 || v.source == hooks.Timer && o.reads[hooks.Clock] > 0
 	})
 }
 
-// rules returns those for a comparison of the twin with the original.
+// rules returns the rules for a comparison of the twin with the original.
 func (v *variation) rules() gostate.TwinOptions {
 	rules := gostate.TwinOptions{Rehashed: v.source == hooks.HashSeed}
 	if v.source == hooks.Zone {
@@ -170,8 +184,9 @@ func (c *Checker) checkVariation(r *run, v variation, report func(*difference)) 
 	})
 }
 
-// checkClock is checkVariation for the clock. If all calls are slower alike, a histogram of their durations only seems
-// reordered, while a search's window changes its counts. So a second twin then differs only in the last read.
+// checkClock is checkVariation for the clock. If all calls are equally slower, a histogram of their durations only
+// seems reordered, whereas a search, which varies only the last calls, sees other counts. So after a latent difference
+// in order, a second twin varies the clock only from the last update that reads it.
 func (c *Checker) checkClock(r *run, v variation, report func(*difference)) error {
 	isReordered := false
 	err := c.checkVariation(r, v, func(d *difference) {
@@ -194,21 +209,25 @@ func (c *Checker) checkClock(r *run, v variation, report func(*difference)) erro
 // judge compares one twin with the original.
 type judge struct {
 	*Checker
-	twin   *twin
+	twin *twin
+	// report receives the differences, in place of Checker.report.
 	report func(*difference)
-	// equalUntil is the number of the twin's outcomes whose fields are known to be equal.
+	// equalUntil is the number of the twin's outcomes that need no further comparison of fields.
 	equalUntil int
 }
 
+// judge runs the twin's calls, and compares their replies, the fields and at last the package variables with the
+// original's.
 func (j *judge) judge() error {
 	t, calls := j.twin, j.twin.run.calls
+
 	if t.reinstalled {
 		if violated, err := j.compareFields(-1, t.run.initial, &t.initial); violated || err != nil {
 			return err
 		}
 	}
 
-	compared := t.Work
+	compared := t.Work // as of the last comparison of fields
 	for i := t.first; i < len(calls); i++ {
 		original := &calls[i]
 		o, err := t.next()
@@ -227,6 +246,8 @@ func (j *judge) judge() error {
 		if original.query && reply.likeness == reordered {
 			reply = replyDiff{}
 		}
+
+		// An accepted reply counts as equal, and a difference only in private fields is a warning.
 		differs := reply.private || reply.likeness != equal
 		if differs && j.app.Accepted.Accepts(j.replyFinding(t.check(), original)) {
 			reply = replyDiff{}
@@ -238,7 +259,8 @@ func (j *judge) judge() error {
 			j.warn(d, privateWarning)
 		}
 
-		// A large state is compared less often. That misses only a difference that a later call overwrites.
+		// Fields are compared after a differing reply, after an update that has read the source, and at the end. A
+		// search compares a large state less often, which misses only a difference that a later call overwrites.
 		affordable := !j.searching || 2*(t.Work-compared) >= j.lastCompareWork
 		if reply.likeness != equal || read && !original.query && affordable || i == len(calls)-1 {
 			compared = t.Work
@@ -250,8 +272,8 @@ func (j *judge) judge() error {
 	return j.compareVariables()
 }
 
-// compareLatest compares the fields after the twin's latest call, whose reply may differ. It reports the first call since the
-// last comparison that shows a violation.
+// compareLatest compares the fields after the twin's latest call, whose reply may differ. It reports the first call
+// since the last comparison that shows a violation.
 func (j *judge) compareLatest(reply replyDiff) (violated bool, err error) {
 	t := j.twin
 	last := len(t.outcomes) - 1
@@ -260,6 +282,7 @@ func (j *judge) compareLatest(reply replyDiff) (violated bool, err error) {
 		return false, err
 	}
 
+	// Comparisons may have been skipped, so an earlier call may be the one to blame.
 	fieldsDiffer := found.Differ()
 	for n := j.equalUntil; n < last && fieldsDiffer; n++ {
 		violated, err := j.compareFields(t.first+n, &t.run.calls[t.first+n].outcome, &t.outcomes[n])
@@ -285,7 +308,8 @@ func (j *judge) compareLatest(reply replyDiff) (violated bool, err error) {
 	return j.reportViolation(d), nil
 }
 
-// compareFields reports a difference between the states after the call with the index at.
+// compareFields reports a difference between the states after the call with the index at, which is -1 for New. It
+// returns whether that ends the twin.
 func (j *judge) compareFields(at int, original, other *outcome) (violated bool, err error) {
 	found, err := j.compareData(at, original, other)
 	switch {
@@ -298,10 +322,12 @@ func (j *judge) compareFields(at int, original, other *outcome) (violated bool, 
 	return j.reportViolation(j.difference(at, found)), nil
 }
 
-// compareData compares the states after the call with the index at. It reports the latent differences.
+// compareData returns the differences between the states after the call with the index at. It reports only the latent
+// ones.
 func (j *judge) compareData(at int, original, other *outcome) (gostate.TwinChanges, error) {
 	rules := j.withAcceptedFields(j.twin.rules(), j.twin.check())
-	found, err := j.compareAndProbe(statePair{check: j.twin.check(), a: original, b: other, other: j.twin.machine}, rules)
+	found, err := j.compareAndProbe(
+		statePair{check: j.twin.check(), a: original, b: other, other: j.twin.machine}, rules)
 
 	d := j.difference(at, gostate.TwinChanges{})
 	for _, d := range j.latentDifferences(sequence.ProblemNondeterminism, *d, found.Latent) {
@@ -310,6 +336,7 @@ func (j *judge) compareData(at int, original, other *outcome) (gostate.TwinChang
 	return found, err
 }
 
+// difference returns a difference at the call with the index at. Its key consists of the source and the method.
 func (j *judge) difference(at int, found gostate.TwinChanges) *difference {
 	t := j.twin
 	method := ""

@@ -14,15 +14,18 @@ import (
 	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 )
 
-// A saved sequence does not record the order of maps, and each build has another. So a failure that needs one order is
-// looked for in several. These runs are not compared: a program for Lockstep's replicas may depend on map order.
+// A saved sequence does not record the order of maps, and each build has another order. So a replay looks for a saved
+// failure in several orders. The runs are not compared with each other, since a program for Lockstep's replicas may
+// depend on map order.
 
-// furtherOrders is the number of those runs. The first hooks.SmallMap begin all ranges over small maps at the same
-// entry. In the others, each range begins at a place of its own.
+// furtherOrders is the number of map orders that a replay tries besides the build's own. In each of the first
+// hooks.SmallMap, all ranges over small maps begin at the same entry. In the others, each range begins at a place of
+// its own.
 const furtherOrders = 32
 
-// judgedInOrders has the problems that count in all of them. The hooks use fuel and memory. ProblemState compares two
-// answers of a query, and would blame the upgrade for one that only follows map order.
+// judgedInOrders lists the problems that count in a further order. Fuel and memory do not, since the hooks use both.
+// Nor does ProblemState: it compares two answers of a query, and would blame the upgrade for an answer that only
+// follows map order.
 var judgedInOrders = sequence.Set[sequence.Problem]{sequence.ProblemInvariant, sequence.ProblemAtRest,
 	sequence.ProblemUpgrade, sequence.ProblemTrap, sequence.ProblemJSONResult, sequence.ProblemCalls}
 
@@ -33,7 +36,8 @@ type orderTrial struct {
 	programs []*Program
 }
 
-// run replays s, which has held, until it fails, and returns that violation or nil. It tries no order if s reads none.
+// run replays s, which has held in the build's own order, in further orders until it fails. It returns that violation
+// or nil. It tries no order if s ranges over no map of several entries.
 func (o *orderTrial) run(ctx context.Context, s *sequence.Sequence) (_ *runner.Failure, orders runner.Orders, _ error) {
 	if reads, err := o.readsOrder(ctx, s); !reads || err != nil {
 		return nil, orders, err
@@ -60,11 +64,11 @@ func (o *orderTrial) run(ctx context.Context, s *sequence.Sequence) (_ *runner.F
 	return nil, orders, nil
 }
 
-// judgesSnapshots reports whether each order checks the snapshots of s. That takes cubic time, so it is only for a
-// saved failure of that check, which is shrunk.
+// judgesSnapshots reports whether the snapshots of s are checked in each order. That takes cubic time, so it is done
+// only for a saved failure of the snapshot check, which shrinking has made short.
 func judgesSnapshots(s *sequence.Sequence) bool { return s.FailOn.Has(sequence.ProblemSnapshots) }
 
-// unjudged returns the problems that fail a plain replay of s, but none in a further order.
+// unjudged returns the problems that would fail a plain replay of s, but that the further orders do not look for.
 func (o *orderTrial) unjudged(s *sequence.Sequence) (problems sequence.Set[sequence.Problem]) {
 	for _, problem := range sequence.Warnings {
 		fails := func(p *Program) bool { return s.FailOn.Has(problem) || o.target.Requires(p.Name, problem) }
@@ -111,6 +115,7 @@ func (o *orderTrial) checkSnapshots(ctx context.Context, p *Program, s *sequence
 		rows, err = c.replayFieldDiffs(nil)
 		v = cmp.Or(rows...)
 	}
+
 	if err := errors.Join(err, ctx.Err(), c.Close()); v != nil || err != nil {
 		return v, false, err
 	}

@@ -10,10 +10,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// Raft goes on applying entries between the Snapshot of a raft.FSM and its Persist. The snapshot has the index of the
-// former, so a replica that restores it applies those entries too, and must then equal the original. A snapshot that
-// holds them already passes that if the machine skips them, or if applying them twice changes nothing. That is a
-// warning, unless Persist has read them without a lock.
+// Raft goes on applying entries between the Snapshot of a raft.FSM and its Persist. These entries are the overlap. The
+// snapshot has the log index at which Snapshot was called, so a replica that restores it applies the overlap too, and
+// must then equal the original.
+//
+// A snapshot that already contains the overlap passes that test if the machine skips those entries, or if applying them
+// twice changes nothing. Such a live snapshot is a warning if Persist takes a lock, and otherwise a violation.
 
 // maxOverlap limits trial.overlap.
 const maxOverlap = 8
@@ -41,11 +43,14 @@ func (c *Checker) tryOverlap(r *run, save, overlap int) error {
 	if prompt == nil {
 		return err
 	}
+
 	rest := r.traceUntil(save).Since(r.traceUntil(plain.save).Len())
-	if err := c.runContinuation(saved, []*restoredSide{prompt}, slices.Values(rest)); err != nil || c.violations > known {
+	if err := c.runContinuation(saved, []*restoredSide{prompt},
+		slices.Values(rest)); err != nil || c.violations > known {
 		return err
 	}
 
+	// Now take the same snapshot, but persist it only after the overlap.
 	if saved, err = c.save(r, t); saved == nil {
 		return err
 	}
@@ -61,7 +66,7 @@ func isEntry(k call) bool {
 	return k.export == metadata.ApplyExport && k.result.Status == fsm.StatusReplied
 }
 
-// beginSnapshot calls Snapshot, and applies the calls up to Persist. It reports whether all of that has worked.
+// beginSnapshot calls Snapshot, and applies the overlap of t. It reports whether all of these calls have succeeded.
 func (c *Checker) beginSnapshot(r *run, t trial) (ok bool, err error) {
 	m := c.original
 	begin := call{export: metadata.BeginSnapshotExport}
@@ -102,8 +107,8 @@ func (c *Checker) applyOverlap(r *run, t trial) (o outcome, err error) {
 	return o, err
 }
 
-// judgeOverlap applies the calls between Snapshot and Persist to the side late, and compares its fields. prompt has
-// restored the same snapshot, persisted at once.
+// judgeOverlap applies the overlap to late, and compares its fields with the original's. late has restored a snapshot
+// that was persisted after the overlap, and prompt the same snapshot persisted at once.
 func (c *Checker) judgeOverlap(saved *run, late, prompt *restoredSide) error {
 	d := &difference{key: c.snapshotKey("overlap"), run: saved, at: late.save, trial: late.trial}
 	o, err := c.applyOverlap(saved, late.trial)
@@ -123,7 +128,9 @@ func (c *Checker) judgeOverlap(saved *run, late, prompt *restoredSide) error {
 		err = cmp.Or(err, c.reportIfStable(d))
 	}
 
-	// Two restored sides differ only through their snapshots, but Restore may keep statistics about those.
+	// The result is right, but the snapshot may still be live. It is if the two sides differed directly after Restore,
+	// since only their snapshots differ. A field with a latent difference on prompt may stay latent, since Restore may
+	// keep statistics about a snapshot.
 	if !found.Differ() && err == nil {
 		rules := c.withAcceptedFields(late.rules(), accept.Persist)
 		rules.IsLatent = prompt.hasLatentAround
@@ -155,8 +162,9 @@ func (c *Checker) reportIfStable(d *difference) error {
 		return nil
 	}
 
+	// Stability is judged at the last update, since the reply of a query may differ anyway.
 	r := d.run.prefix(d.trial.save)
-	for r.calls[len(r.calls)-1].query { // its reply may differ at will
+	for r.calls[len(r.calls)-1].query {
 		r = r.prefix(len(r.calls) - 1)
 	}
 	s, err := c.stability(r, -1)

@@ -11,16 +11,19 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// A probe finds out whether snapshots carry a value in which two states differ. It restores a snapshot of each into a
-// new instance, at one time. A value that still differs there has come through the snapshot. A counter or a timestamp
-// that Restore merely sets has not. If Snapshot or Restore fails, the probe shows nothing.
+// A probe finds out whether snapshots carry a value in which two states differ. It takes a snapshot of each state, and
+// restores both into new instances at the same simulated time. These are the restorations. A value that still differs
+// between them has come through the snapshot. A counter or a timestamp that Restore merely sets is equal in both. If
+// Snapshot or Restore fails, the probe shows nothing.
 
-// probe calls compare with the restorations of a, which is a state of the original, and of b, which is one of other. It
-// leaves both machines in their states.
+// probe calls compare with the restorations of a and b, unless one of them fails. a is a state of the original's
+// machine, and b a state of other. Both machines end in the states that they had before.
 func (c *Checker) probe(a, b *outcome, other *machine, compare func(a, b *outcome) error) (err error) {
 	if !c.CanRestore() {
 		return nil
 	}
+
+	// A probe runs in the middle of a check, which must go on from the same states.
 	for _, m := range []*machine{c.original, other} {
 		defer m.mark()()
 		current := m.outcome(fsm.Result{})
@@ -43,16 +46,20 @@ func (c *Checker) probe(a, b *outcome, other *machine, compare func(a, b *outcom
 	return compare(x, y)
 }
 
-// restorationVariant varies a restoration as two equal states may: in the order of their maps, and in the time of Snapshot.
+// restorationVariant varies a restoration in the ways in which those of two equal states may differ. The zero value
+// varies nothing.
 type restorationVariant struct {
-	order   uint8
+	// order is the entry at which ranges over small maps begin.
+	order uint8
+	// savedAt is the earliest time of Snapshot, in nanoseconds since 1970.
 	savedAt int64
 }
 
-// diffRestorations compares x and y, the restorations of p, within a probe. It leaves out the fields that also differ
-// between restorations of one state, such as a list that Restore fills in the snapshot's order.
+// diffRestorations compares x and y, the restorations of the states in p, within a probe. It leaves out the fields that
+// also differ between two restorations of one state, such as a list that Restore fills in the snapshot's order.
 func (c *Checker) diffRestorations(p statePair, x, y *outcome, rules gostate.TwinOptions) (found gostate.TwinChanges,
 	err error) {
+	// The two states may have different times, so the variants are saved at the time of p.b.
 	if err := p.other.Restore(p.b.state); err != nil {
 		return found, err
 	}
@@ -69,6 +76,7 @@ func (c *Checker) diffRestorations(p statePair, x, y *outcome, rules gostate.Twi
 		return slices.Contains(unstable, field) || excuses != nil && excuses(field)
 	}
 
+	// Restore p.a in one map order after another, and excuse what differs from x, until no difference is left.
 	const smallMapSlots = 8
 	for varied.order = 1; ; varied.order++ {
 		found, err = c.diff(x, y, rules)
@@ -87,7 +95,8 @@ func (c *Checker) diffRestorations(p statePair, x, y *outcome, rules gostate.Twi
 	}
 }
 
-// restoration returns a new instance that has restored a snapshot of o, which is a state of m, or nil if that fails.
+// restoration returns a new instance that has restored a snapshot of o, which is a state of m. It returns nil if
+// Snapshot or Restore fails. now is the time of the probe, in nanoseconds since 1970.
 func (c *Checker) restoration(m *machine, o *outcome, now int64, varied restorationVariant) (*outcome, error) {
 	send := func(m *machine, from *outcome, k call, serial uint16) (*outcome, error) {
 		if err := m.Restore(from.state); err != nil {
@@ -118,9 +127,13 @@ func (c *Checker) restoration(m *machine, o *outcome, now int64, varied restorat
 	return send(c.original, &c.original.initial, restore, restoreSerial)
 }
 
-// A value that no snapshot carries differs in most comparisons. So after firstProbes, only one in probeEvery of its
-// differences gets a probe.
-const firstProbes, probeEvery = 8, 16
+const (
+	// firstProbes is the number of differences in one value that all get a probe. There is a limit because a value that
+	// no snapshot carries differs in most comparisons.
+	firstProbes = 8
+	// probeEvery is the number of later differences for each probe.
+	probeEvery = 16
+)
 
 // isProbeDue counts a difference in the named value, and reports whether it gets a probe.
 func (c *Checker) isProbeDue(name string) bool {

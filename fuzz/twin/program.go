@@ -17,10 +17,13 @@ import (
 // Program is a Go package whose module was built for twins.
 type Program struct {
 	metadata.Twins
+	// Name is the name of the program's canister.
 	Name string
-	// target begins with the modules under test, and app is this one in it.
-	target  *runner.Target
-	app     *runner.App
+	// target is the application without its old releases, so that it begins with the modules under test.
+	target *runner.Target
+	// app is this program in target.
+	app *runner.App
+	// printer formats calls and replies as Go values.
 	printer callprint.Printer
 	// isFSM is set for a raft.FSM.
 	isFSM bool
@@ -64,11 +67,13 @@ func programsOf(t *runner.Target) (programs []*Program) {
 	return programs
 }
 
-// CanRestore reports whether the program's own snapshots can be checked. That needs the sources held equal.
+// CanRestore reports whether the program's own snapshots can be checked. That needs Snapshot and Restore, and hooks for
+// all sources, which hold them equal on both sides.
 func (p *Program) CanRestore() bool { return p.Pair && len(p.Hidden) == 0 }
 
 func (p *Program) hasPair() bool { return p.Pair }
 
+// missingPair returns a clause that says why the program has no usable Snapshot and Restore.
 func (p *Program) missingPair() string {
 	if p.Mismatch != "" {
 		return fmt.Sprintf("the state of %s has %s, which is another signature", p.Name, p.Mismatch)

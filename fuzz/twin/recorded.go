@@ -2,23 +2,28 @@ package twin
 
 import "slices"
 
+// A recording has the logs that a raft.FSM has applied in the user's own tests or commands. They are too many and too
+// long for a snapshot at every position, so this file tries a sample.
+
 const (
-	// The logs of a recording share recordingSaves snapshots, so that the last gets some too. Each has one at its end,
-	// and at most logSaves, evenly spaced.
-	recordingSaves, logSaves = 400, 64
+	// recordingSaves is the number of snapshots that all logs of a recording share, so that the last log gets some too.
+	recordingSaves = 400
+	// logSaves limits the snapshots of one log. One is at its end, and the others are evenly spaced.
+	logSaves = 64
 	// recordedCalls is the number of calls that follow a Restore.
 	recordedCalls = 4
 )
 
-// checkSomeSnapshots is like checkAllSnapshots, for a recorded log. There may be hundreds of those, with hundreds of
-// entries, so its work grows only with the length. It ends at a violation.
+// checkSomeSnapshots is like checkAllSnapshots, for a recorded log. A recording may have hundreds of logs with hundreds
+// of entries, so the work grows only linearly with the length of r. It ends at a violation.
 func (c *Checker) checkSomeSnapshots(r *run) error {
 	n := len(r.calls)
 	saves := min(max(recordingSaves/c.RecordedLogs, 1), logSaves)
 	for save := n; save >= 0; save -= 1 + n/saves {
 		part := r.prefix(min(save+recordedCalls, n))
 
-		// The state just before a deletion shows a Restore that only adds.
+		// Restore also goes into the state one call earlier: if that call is a deletion, this shows a Restore that only
+		// adds. Only the first variant tries that.
 		lags := slices.Compact([]int{0, max(save-1, 0)})
 		for i := 0; i < len(c.trialVariants()); i++ { // the first Restore may add to them
 			t := c.trialVariants()[i]

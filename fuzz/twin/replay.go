@@ -16,6 +16,8 @@ import (
 // Replay is like Target.Replay. It also runs a sequence on twins if the sequence or the target asks for that.
 func Replay(ctx context.Context, t *runner.Target, sequences []*sequence.Sequence) (_ *runner.Result, err error) {
 	began := time.Now()
+
+	// Check first that twins are possible, if the flags or a file name one of their problems.
 	named := slices.Clone(t.Config.FailOn)
 	for _, s := range sequences {
 		named = append(named, s.FailOn...)
@@ -42,6 +44,7 @@ func Replay(ctx context.Context, t *runner.Target, sequences []*sequence.Sequenc
 			return nil, err
 		}
 	}
+
 	result.Seconds = time.Since(began).Seconds()
 	t.Decide(result)
 	totals.Amend(t, result, named)
@@ -87,7 +90,8 @@ func (p *Program) replayAll(ctx context.Context, engine *canister.Engine, sequen
 	return &c.Counts, nil
 }
 
-// replay returns the first violation that a saved sequence shows, or nil. It leaves latent differences to replayRows.
+// replay returns the first violation that a saved sequence shows, or nil. It leaves latent differences to
+// replayFieldDiffs.
 func (c *Checker) replay(steps []sequence.Step, problem sequence.Problem) (*runner.Failure, error) {
 	defer c.original.mark()()
 	d, err := c.firstViolation(steps, problem)
@@ -97,8 +101,9 @@ func (c *Checker) replay(steps []sequence.Step, problem sequence.Problem) (*runn
 	return c.describe(d)
 }
 
-// Judge checks a saved sequence as Replay does. It returns its first violation, which Violation can shrink. Without one,
-// gap says why a part of the sequence was not judged, or is "". A violation that ends no search is returned once.
+// Judge checks a saved sequence as Replay does. It returns the first violation, which Violation can shrink. If there is
+// none, gap says why a part of the sequence was not judged, or is "". A violation that ends no search is returned only
+// once.
 func (c *Checker) Judge(steps []sequence.Step, problem sequence.Problem) (_ *runner.Counterexample, gap string,
 	_ error) {
 	defer c.original.mark()()
@@ -114,6 +119,7 @@ func (c *Checker) Judge(steps []sequence.Step, problem sequence.Problem) (_ *run
 		return nil, c.Counts.unreadable, err
 	}
 
+	// Violation and EndsSearch look the key up later.
 	if c.known[d.key] == nil {
 		c.known[d.key] = new(d.trial)
 		c.inGetter[d.key] = c.isInGetter(d)

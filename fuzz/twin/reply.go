@@ -12,12 +12,18 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
+// This file compares the replies of two instances to one call. It tells a reply that only lists in another order from
+// one that really differs.
+
 // likeness says how two replies to one call compare. A greater one is further from equal.
 type likeness uint8
 
 const (
-	equal     likeness = iota
-	reordered          // their lists have the same elements
+	// equal means that the replies are the same.
+	equal likeness = iota
+	// reordered means that their lists have the same elements in another order.
+	reordered
+	// different means any other difference.
 	different
 )
 
@@ -26,7 +32,8 @@ type replyDiff struct {
 	likeness
 	// omitted has the differences in what the messages omit, such as unexported fields.
 	omitted []gostate.Change
-	// private is set if they differ only in fields that clients do not get. That leaves the likeness as it is.
+	// private is set if the Go values differ only in fields that clients do not receive. Such fields do not affect
+	// likeness.
 	private bool
 }
 
@@ -51,10 +58,12 @@ func (c *Checker) diffReplies(original *call, other *outcome, rules gostate.Twin
 	default:
 		return replyDiff{likeness: different}, nil
 	}
+
 	if original.results == nil || other.results == nil {
 		return d, nil
 	}
 
+	// The messages agree at least up to order. Now compare the Go values behind them.
 	rules.Local = c.Local
 	rules.NoSignals = c.isFSM
 	err = c.open(*original.results, *other.results, func(x, y *gostate.State) error {
@@ -64,6 +73,7 @@ func (c *Checker) diffReplies(original *call, other *outcome, rules gostate.Twin
 		if len(found.LocalTimes) > 0 {
 			notes.localTimes = addNames(notes.localTimes, "replies of "+c.goName(original.export))
 		}
+
 		if !found.Differ() || err != nil {
 			return err
 		}
@@ -73,6 +83,7 @@ func (c *Checker) diffReplies(original *call, other *outcome, rules gostate.Twin
 			return nil
 		}
 
+		// A second comparison, which ignores the order of slices, tells reordered from different.
 		d.likeness = reordered
 		rules.Unordered = true
 		if found, err = gostate.CompareReplies(x, y, rules, compareOptions); c.reachesClients(&found) {
@@ -84,14 +95,15 @@ func (c *Checker) diffReplies(original *call, other *outcome, rules gostate.Twin
 }
 
 // reachesClients reports whether replies differ in more than private fields. A struct that has exported fields is made
-// for an encoder, so its other fields are taken to stay in the server, as a timing for its log does. That errs towards
-// a warning. It does not hold for errors, for types that encode themselves, nor for a raft.FSM, whose server unpacks
-// the result of Apply.
+// for an encoder, so its unexported fields are assumed to stay in the server, like a timing for its log. That errs
+// towards a warning. The assumption is not made for errors, for types that encode themselves, or for a raft.FSM, whose
+// server unpacks the result of Apply.
 func (p *Program) reachesClients(found *gostate.TwinChanges) bool {
 	return found.Differ() && (found.Public || p.isFSM)
 }
 
-// findResults sets o.results after the call c with the settings s. It leaves the machine in the state of o.
+// findResults sets o.results after the call c, if its settings s ask for the whole reply. It leaves the machine in the
+// state of o.
 func (m *machine) findResults(c *call, s hooks.Settings, o *outcome) error {
 	if s.Mode&hooks.WholeReply == 0 || o.result.Status != fsm.StatusReplied {
 		return nil

@@ -8,16 +8,17 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// A field that differs after Restore is only a warning, since a snapshot may leave out a cache. That is safe only if a
-// real loss would show in a reply or a property. This file collects the evidence for that, over a whole search.
+// In an ordinary package, a field that differs after Restore is only a warning, since a snapshot may leave out a cache.
+// That is safe only if a real loss would show in a reply or a property. This file collects the evidence for that, over
+// a whole search.
 
-// retention is what a search has seen of the state that snapshots keep.
+// retention is a search's evidence that snapshots keep the state.
 type retention struct {
 	// lost has the fields and package variables that differed after a Restore.
 	lost []string
 	// changed is set if updates have changed a field that is compared.
 	changed bool
-	// kept is set if a Restore into a new instance has brought back such a change.
+	// kept is set if a Restore into a new instance has brought back something that updates had changed.
 	kept bool
 	// observable is set if a reply after a Restore has depended on the calls before the snapshot, or could have.
 	observable bool
@@ -51,7 +52,8 @@ func (c *Checker) changedSinceNew(o *outcome, rules gostate.TwinOptions) ([]stri
 	return fieldNames(&found, variables), err
 }
 
-// noteRetention records which fields side has lost of the state saver, and whether it has got back any.
+// noteRetention records which fields side has lost of saver, the original's state before Snapshot, and whether Restore
+// has brought back any change.
 func (c *Checker) noteRetention(saver *outcome, side *restoredSide) error {
 	r := &c.Counts.retention
 	for _, name := range side.lost {
@@ -75,9 +77,10 @@ func (c *Checker) noteRetention(saver *outcome, side *restoredSide) error {
 	return err
 }
 
-// runControl applies the calls on which side has agreed to a new instance without the snapshot. If a reply differs
-// there, then replies can show a loss, and side has the state in some form.
+// runControl is a control experiment: it applies the calls on which side has agreed with the original to a new instance
+// that has no snapshot. If a reply differs there, then replies can show a loss, and side has the state in some form.
 func (c *Checker) runControl(side *restoredSide, agreed []call) error {
+	// The experiment runs only while evidence that it could give is missing.
 	r := &c.Counts.retention
 	r.observable = r.observable || slices.ContainsFunc(agreed, c.isLookup)
 	seeksKept, seeksObservable := !r.kept && side.lag == 0, !r.observable && !c.hasProperty()
@@ -112,8 +115,8 @@ func (c *Checker) runControl(side *restoredSide, agreed []call) error {
 	return nil
 }
 
-// isLookup reports whether k is a query with arguments. It counts without evidence, since a short search may not hit a
-// stored key.
+// isLookup reports whether k is a query with arguments. Such a query is assumed to be able to show a loss, since a
+// short search may never hit a stored key.
 func (p *Program) isLookup(k call) bool { return k.query && len(p.app.Last.ByName[k.export].Types) > 0 }
 
 func (p *Program) hasProperty() bool {
@@ -129,8 +132,9 @@ const saveAdvice = saveFix + " Only if replicas may differ in it, as in a cache,
 func (v programVerdict) whyNotRetained() string {
 	switch r := &v.retention; {
 	case v.isFSM && len(r.lost) > 0: // a lost field is a violation
-		return fmt.Sprintf("%s.Restore does not bring back the package variable %s. Save it in Snapshot or, if replicas "+
-			"may differ in it, write %s", v.Name, joinNames(r.lost), localVariable)
+		return fmt.Sprintf(
+			"%s.Restore does not bring back the package variable %s. Save it in Snapshot or, if replicas "+
+				"may differ in it, write %s", v.Name, joinNames(r.lost), localVariable)
 	case r.changed && !r.kept && len(r.lost) > 0:
 		return fmt.Sprintf("%s.Restore brought back nothing that updates changed: it lost %s. %s", v.Name,
 			joinNames(r.lost), saveAdvice)
@@ -143,7 +147,7 @@ func (v programVerdict) whyNotRetained() string {
 	return ""
 }
 
-// retentionGaps returns the reservations of a pass.
+// retentionGaps returns the caveats of a pass about fields that Restore has lost.
 func (v programVerdict) retentionGaps() (clauses []string) {
 	r := &v.retention
 	if len(r.lost) > 0 {

@@ -10,21 +10,29 @@ import (
 	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 )
 
+// This file records the original's run of a sequence: the log of calls that twins and restored sides repeat, with the
+// outcomes that theirs are compared with.
+
 // call is an entry of the log, with its outcome on the original.
 type call struct {
+	// export is the name of the method in the module.
 	export string
-	arg    []byte
-	query  bool
-	times  int
-	time   int64
-	// settings are the original's.
+	// arg holds the bytes that the module has received.
+	arg   []byte
+	query bool
+	// times is the number of repetitions. 0 means one call.
+	times int
+	// time is the time of the call, in nanoseconds since 1970.
+	time int64
+	// settings are the settings of the hooks with which the original has run the call.
 	settings hooks.Settings
 	// trace has the steps up to this call. Snapshot is no step, and has the trace of the call before it.
 	trace *sequence.Trace
 	outcome
 }
 
-// maxFuel returns the limit for a twin. It leaves room for a cycle of the collector, and for tracing.
+// maxFuel returns the fuel limit for a repetition of c on another instance. It leaves room for a cycle of the garbage
+// collector, and for tracing.
 func (c *call) maxFuel() uint64 { return 4*c.result.Fuel + 500_000_000 }
 
 // isBlocked reports whether the call has waited for ever.
@@ -32,13 +40,14 @@ func (o *outcome) isBlocked() bool {
 	return o.result.Status != fsm.StatusReplied && strings.HasPrefix(failureText(&o.result), "blocked:")
 }
 
-// run is a sequence on the original.
+// run is the record of a sequence on the original.
 type run struct {
+	// initial is the outcome of New.
 	initial *outcome
 	calls   []call
-	// window is the index of the first call in which twins may differ.
+	// window is the index of the first call in which twins may vary their source.
 	window int
-	// truncated is set if a call was too slow, and so the rest was not run.
+	// truncated is set if a call was too slow or the clock has ended, so that the rest of the sequence was not run.
 	truncated bool
 }
 
@@ -58,10 +67,10 @@ func (r *run) traceUntil(n int) *sequence.Trace {
 	return r.calls[n-1].trace
 }
 
-// prefix returns a run of the first n calls, to which others can be added.
+// prefix returns a run of the first n calls. Appending to it does not change r.
 func (r *run) prefix(n int) *run { return &run{initial: r.initial, calls: slices.Clip(r.calls[:n])} }
 
-// reads returns the sources that the updates in the window have read.
+// reads returns the sources that the updates from r.window on have read.
 func (r *run) reads() (all reads) {
 	for i := r.window; i < len(r.calls); i++ {
 		if c := &r.calls[i]; !c.query {
@@ -82,7 +91,8 @@ func (c *Checker) record(steps []sequence.Step) (*run, error) {
 	return r, c.extend(r, c.order, slices.Values(steps))
 }
 
-// extend adds steps to r. Each step is asked for in the state after the one before it.
+// extend applies steps to the original after the calls of r, and appends their calls to r. It takes each step from the
+// iterator only after the previous one has run, so a generator sees the current state.
 func (c *Checker) extend(r *run, settings hooks.Settings, steps func(yield func(sequence.Step) bool)) error {
 	m, trace := c.original, r.traceUntil(len(r.calls))
 	if err := m.Restore(r.before(len(r.calls)).state); err != nil {
@@ -119,6 +129,7 @@ func (c *Checker) extend(r *run, settings hooks.Settings, steps func(yield func(
 			return err
 		}
 
+		// The trace gets the real caller back, since it may be saved for the user.
 		applied := m.Trace.Step
 		applied.Caller = caller
 		trace = trace.Then(applied)
@@ -140,10 +151,14 @@ func (c *Checker) extend(r *run, settings hooks.Settings, steps func(yield func(
 	return nil
 }
 
-// The serial numbers above maxSerial are for the messages that are no steps.
+// Each message has a hooks.Settings.Serial, which tells it from the one before it.
 const (
+	// maxSerial is the highest serial number of a step. Steps count from 1, and wrap around.
 	maxSerial = 65_000 + iota
+	// snapshotSerial is the serial number of Snapshot.
 	snapshotSerial
+	// restoreSerial is the serial number of Restore, and of the message that begins a snapshot with an overlap.
 	restoreSerial
+	// propertySerial is the serial number of a property's query.
 	propertySerial
 )

@@ -12,12 +12,15 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// firstTestYear is the one in which the clock of testing/synctest begins.
+// This file converts a difference into a scenario, from which package gotest generates a Go test that shows the
+// difference without Lockstep. An obstacle is the reason why no such test is possible.
+
+// firstTestYear is the year in which the clock of testing/synctest begins.
 const firstTestYear = 2000
 
-// scenario returns the calls of d for a native test, or the reason why a test cannot show d. guilty is the read of the
-// source.
-func (c *Checker) scenario(d *difference, guilty hooks.Read) (s gotest.Scenario, obstacle string, err error) {
+// scenario returns the calls of d for a native test, or the reason why a test cannot show d. culprit is the result of
+// blame.
+func (c *Checker) scenario(d *difference, culprit hooks.Read) (s gotest.Scenario, obstacle string, err error) {
 	r := d.run.prefix(d.at + 1)
 	s = gotest.Scenario{Start: timeOf(c.original.start), Arg: c.app.Arg, Property: d.property,
 		Comparison: &gotest.Comparison{}}
@@ -33,7 +36,7 @@ func (c *Checker) scenario(d *difference, guilty hooks.Read) (s gotest.Scenario,
 		return s, "the calls change the package variable " + changed[0].Field + ", which a test cannot reset", err
 	case d.key.Problem == sequence.ProblemSnapshots:
 		return s, addRestore(s.Comparison, d, kept), err
-	case hasFrame(guilty, "runtime/proc.go"):
+	case hasFrame(culprit, "runtime/proc.go"):
 		return s, "a test cannot repeat the initialization of a package", err
 	}
 	return s, addVariation(&s, d, kept), err
@@ -41,8 +44,7 @@ func (c *Checker) scenario(d *difference, guilty hooks.Read) (s gotest.Scenario,
 
 func timeOf(nanoseconds int64) time.Time { return time.Unix(0, nanoseconds).UTC() }
 
-// addCalls adds the calls of r that a test must make, and returns their indices. A replica discards the effects of a
-// query and of a panic, and a test would not.
+// addCalls adds the calls of r that a test must make to s, and returns their indexes in r.
 func (c *Checker) addCalls(s *gotest.Scenario, r *run) (kept []int) {
 	steps := r.traceUntil(len(r.calls)).Steps()
 	numbers := map[int]int{}
@@ -52,10 +54,13 @@ func (c *Checker) addCalls(s *gotest.Scenario, r *run) (kept []int) {
 		}
 		numbers[k.trace.Label] = len(numbers) + 1
 
+		// A replica discards the effects of a query and of a panic, and a test would not. So such a call is made only
+		// if it is the last, or if a later call uses its reply.
 		tookEffect := !k.query && k.result.Status == fsm.StatusReplied
 		if !tookEffect && i < len(r.calls)-1 && !sequence.IsReferred(steps, k.trace.Label) {
 			continue
 		}
+
 		call := gotest.ScenarioCall{Step: len(numbers), Time: timeOf(k.time), Method: k.export, Arg: k.arg,
 			Times: k.times, Reply: k.result.Reply}
 		if decoded := c.app.Last.Commands[k.export].Text(k.arg); decoded != "" {
@@ -70,6 +75,8 @@ func (c *Checker) addCalls(s *gotest.Scenario, r *run) (kept []int) {
 	return kept
 }
 
+// addRestore describes the trial of d in to. kept is the result of addCalls, by which positions in the run become
+// positions in the test.
 func addRestore(to *gotest.Comparison, d *difference, kept []int) (obstacle string) {
 	to.Restore, to.ShortReads = true, d.trial.shortReads
 	to.Save, _ = slices.BinarySearch(kept, d.trial.save)
@@ -89,6 +96,7 @@ func addRestore(to *gotest.Comparison, d *difference, kept []int) (obstacle stri
 	return ""
 }
 
+// addVariation describes the twin of d in s. kept is the result of addCalls.
 func addVariation(s *gotest.Scenario, d *difference, kept []int) (obstacle string) {
 	to, v := s.Comparison, &d.variation
 	if d.reply == nil {

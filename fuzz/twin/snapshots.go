@@ -11,25 +11,36 @@ import (
 	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 )
 
-// This file chooses where to save and what to call afterwards. restore.go and continuation.go judge one such choice.
+// This file has the check of snapshots. It chooses the trials: where to call Snapshot, into which states to restore,
+// and which calls follow. restore.go and continuation.go judge one trial.
 
 const (
-	// A search saves at the end of a sequence, and at one more place for each callsPerSave calls, up to maxSaves.
-	callsPerSave, maxSaves = 4, 16
-	// triedLags is the number of earlier states into which it restores the snapshot at the end. The others get one.
+	// callsPerSave is the number of calls in a search's sequence for each snapshot besides the one at its end.
+	callsPerSave = 4
+	// maxSaves limits those further snapshots.
+	maxSaves = 16
+	// triedLags is the number of lagging states into which the snapshot at the end is restored. The other snapshots get
+	// one.
 	triedLags = 5
-	// With each sequence, a raft.FSM also gets smallStates others of up to smallStateCalls calls.
-	smallStates, smallStateCalls = 24, 3
+	// smallStates is the number of short sequences that a raft.FSM gets with each sequence (see trySmallStates).
+	smallStates = 24
+	// smallStateCalls limits the calls of such a short sequence.
+	smallStateCalls = 3
 
-	// Equal fields leave only what cannot be compared, so they get few calls.
+	// callsIfEqual is the length of the first continuation, and of the only one if all fields are equal. It is short,
+	// since only the parts of the state that cannot be compared may then differ.
 	callsIfEqual = 6
-	// If fields differ, a call may hide that as well as show it, so they get many short continuations. A field that has
-	// often differed without effect, such as a cache, gets fewer.
-	callsIfDifferent, mostContinuations = 16, 48
+	// callsIfDifferent limits the length of each further continuation if fields differ. A call may hide a difference as
+	// well as show it, so there are many short continuations.
+	callsIfDifferent = 16
+	// mostContinuations is about the number of those continuations when a field first differs. A field that has often
+	// differed without effect, such as a cache, gets fewer.
+	mostContinuations = 48
 )
 
-// Snapshots saves in states of a search's sequence, restores them, and goes on with both sides. generate returns a call
-// for the current state of Runner. Snapshots returns the differences that it has not returned before.
+// Snapshots takes snapshots at some positions of a search's sequence, restores them, and continues on both sides.
+// generate returns a step for the current state of c.Runner. Snapshots returns the differences that it has not returned
+// before.
 func (c *Checker) Snapshots(t *sequence.Trace, random *rand.Rand, generate func() sequence.Step) ([]Finding, error) {
 	return c.findNew(func() error {
 		r, err := c.recordSearched(t)
@@ -60,11 +71,14 @@ func (c *Checker) Snapshots(t *sequence.Trace, random *rand.Rand, generate func(
 	})
 }
 
-// saveAfterLatent saves at the end of each sequence that has first shown a latent difference. A field that is rarely written
-// would otherwise show its other shapes only with another seed, and need a second paste.
+// saveAfterLatent tries a snapshot at the end of each sequence that was the first to show a latent difference. A field
+// that is rarely written would otherwise show its other shapes only with another seed, and the user would have to add
+// directives a second time.
 func (c *Checker) saveAfterLatent() error {
 	traces := slices.Compact(c.pendingLatentTraces)
-	defer func() { c.pendingLatentTraces = traces }() // the untried ones; those that it adds are the same sequences
+
+	// Only the untried sequences stay pending. Those that the trials add meanwhile are the same sequences again.
+	defer func() { c.pendingLatentTraces = traces }()
 
 	for ; len(traces) > 0 && !c.violated() && !c.ended(); traces = traces[1:] {
 		r, err := c.record(traces[0].Steps())
@@ -81,12 +95,15 @@ func (c *Checker) saveAfterLatent() error {
 // snapshotSearch tries the snapshots of one sequence.
 type snapshotSearch struct {
 	*Checker
-	whole    *run
-	random   *rand.Rand
+	// whole is the original's run of the sequence.
+	whole  *run
+	random *rand.Rand
+	// generate returns a step for the current state of the original's machine.
 	generate func() sequence.Step
 }
 
-// saveAfter restores a snapshot after n calls into a new instance, and into up to lags others.
+// saveAfter takes a snapshot after n calls in a random trial variant. It restores the snapshot into a new instance and
+// into up to lags lagging ones, and runs continuations on them.
 func (s *snapshotSearch) saveAfter(n, lags int) error {
 	defer s.original.mark()()
 	base := s.trialVariants()[s.random.IntN(len(s.trialVariants()))]
@@ -115,7 +132,8 @@ func (s *snapshotSearch) saveAfter(n, lags int) error {
 			fresh = side
 		}
 
-		// Of the sides whose fields are alike, one goes on. It may be a lagging one, with what cannot be compared.
+		// Of the sides with the same differences, only a random one goes on. It may be a lagging side, whose stale
+		// state may lie in a part that cannot be compared.
 		alike := slices.IndexFunc(sides, func(old *restoredSide) bool {
 			return slices.Equal(old.fields, side.fields) && slices.Equal(old.latent, side.latent)
 		})
@@ -127,6 +145,7 @@ func (s *snapshotSearch) saveAfter(n, lags int) error {
 		}
 	}
 
+	// If all fields are equal in the middle of a sequence, only one snapshot in callsPerSave gets a continuation.
 	if continuations == 0 && n < len(s.whole.calls) && s.random.IntN(callsPerSave) > 0 {
 		return nil
 	}
@@ -137,7 +156,8 @@ func (s *snapshotSearch) saveAfter(n, lags int) error {
 	return err
 }
 
-// tryOverlaps persists some snapshots late. What is new in a sequence is its end, so the first is there.
+// tryOverlaps tries some snapshots that are persisted after later calls. The first is at the end of the sequence, which
+// is its new part.
 func (s *snapshotSearch) tryOverlaps() error {
 	for save := len(s.whole.calls); save > 1 && !s.violated() && !s.ended(); save = s.random.IntN(save) {
 		if err := s.tryOverlap(s.whole, save, 1+s.random.IntN(min(save-1, maxOverlap))); err != nil {
@@ -147,8 +167,9 @@ func (s *snapshotSearch) tryOverlaps() error {
 	return nil
 }
 
-// trySmallStates saves after a few calls on a new instance. A long sequence is hardly ever empty again, and may displace
-// the odd value that an encoding loses. Only fields can show a loss here, since no calls follow.
+// trySmallStates tries snapshots after a few calls on a new instance. The state of a long sequence is hardly ever empty
+// again, and may overwrite the unusual value that an encoding loses. Only fields can show a loss here, since no calls
+// follow.
 func (s *snapshotSearch) trySmallStates() error {
 	for i := 0; i < smallStates && !s.violated() && !s.ended(); i++ {
 		r := s.whole.prefix(0)
@@ -163,13 +184,14 @@ func (s *snapshotSearch) trySmallStates() error {
 	return nil
 }
 
-// continuationsFor returns the number of continuations that a side deserves.
+// continuationsFor counts the differing fields of side in c.restoreDiffCounts, and returns the number of further
+// continuations for it. The field that has differed least often decides.
 func (c *Checker) continuationsFor(side *restoredSide) (n int) {
 	if !side.differs() {
 		return 0
 	}
 	changes := slices.Clone(side.withoutLatent())
-	for _, l := range side.latent { // side.fields has only the first
+	for _, l := range side.latent { // side.fields has only the first few
 		changes = append(changes, l.Change)
 	}
 	for _, change := range changes {
@@ -179,8 +201,9 @@ func (c *Checker) continuationsFor(side *restoredSide) (n int) {
 	return n
 }
 
-// continuation returns calls for the state after n calls: those that follow in the sequence if rest is set, and then
-// repetitions of its calls and new ones. A repetition asks for what an earlier call has left.
+// continuation returns the steps to apply after n calls. If rest is set, they begin with up to length calls that follow
+// in the sequence. Then come up to length steps that are generated, or that repeat an earlier call. A repetition is
+// likely to read what the earlier call has stored.
 func (s *snapshotSearch) continuation(n, length int, rest bool) func(func(sequence.Step) bool) {
 	calls := s.whole.calls
 	return func(yield func(sequence.Step) bool) {
@@ -208,14 +231,14 @@ func (s *snapshotSearch) continuation(n, length int, rest bool) func(func(sequen
 	}
 }
 
-// trialVariants returns the ways to call Snapshot and Restore, as trials without places.
+// trialVariants returns the ways to call Snapshot and Restore, as trials whose save and lag are not set yet.
 func (c *Checker) trialVariants() []trial {
 	list := []trial{{}, {saveOrder: 1}, {restoreOrder: 1}}
 	if c.Streams {
 		list = append(list, trial{shortReads: true})
 	}
 
-	// For any other Restore, a delay is the same as a wait after it.
+	// Unless Restore reads the clock, a delay is the same as a wait after it.
 	if c.restoreReadsClock {
 		list = append(list, trial{delay: time.Hour + time.Second}, trial{delay: farSkew})
 	}
@@ -225,15 +248,15 @@ func (c *Checker) trialVariants() []trial {
 	return list
 }
 
-// maxExhaustive is the number of calls up to which checkAllSnapshots tries every lagging state. Beyond, it tries those
-// whose fields differ after the Restore.
+// maxExhaustive is the number of lagging states up to which runTrial continues on all of them. If there are more, it
+// continues only on the new instance and on the sides whose fields differ after Restore.
 const maxExhaustive = 24
 
-// checkAllSnapshots saves at every place of a sequence, from the last to the first, and plays the rest on both sides.
-// It ends early once done reports true.
+// checkAllSnapshots takes a snapshot at every position of a sequence, from the last to the first, in every trial
+// variant, and plays the rest on both sides. A raft.FSM then gets every overlap. It ends early once done reports true.
 func (c *Checker) checkAllSnapshots(r *run, done func() bool) error {
 	for save := len(r.calls); save >= 0; save-- {
-		// A query or a panic leaves the state as it was.
+		// Restore goes into a new instance, and into the state after each update. A query or a panic adds no state.
 		lags := []int{0}
 		for i, k := range r.calls[:save] {
 			if !k.query && k.result.Status == fsm.StatusReplied {
@@ -260,7 +283,8 @@ func (c *Checker) checkAllSnapshots(r *run, done func() bool) error {
 	return nil
 }
 
-// runTrial saves as t says, restores into the states after each of lags calls, and plays the rest of r on both sides.
+// runTrial takes the snapshot of t, and restores it once for each number in lags, into the state after that many calls.
+// It then plays the rest of r on the original and the restored sides.
 func (c *Checker) runTrial(r *run, t trial, lags []int) error {
 	defer c.original.mark()()
 	saved, err := c.save(r, t)
@@ -290,8 +314,8 @@ func (c *Checker) runTrial(r *run, t trial, lags []int) error {
 	return c.runContinuation(saved, sides, slices.Values(rest))
 }
 
-// afterSnapshot are the settings of both sides. Snapshot and Restore draw random numbers, which must not move later
-// ones.
+// afterSnapshot holds the settings of the calls after a snapshot, on both sides. Their random numbers are pinned to the
+// call, since the numbers that Snapshot and Restore consume must not shift later ones.
 var afterSnapshot = hooks.Settings{Mode: hooks.Pinned, Source: hooks.MapOrder}
 
 func (c *Checker) snapshotKey(detail string) runner.Key {

@@ -10,11 +10,14 @@ import (
 	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 )
 
+// A check ends at its first violation, so the user of a raft.FSM would learn of differing fields one search at a time.
+// A survey repeats the checks on the failing sequence, each time without the fields found so far, to list them all.
+
 // surveyWork limits a survey, as package runner counts work.
 const surveyWork = 2_000_000_000
 
-// survey returns the fields of a raft.FSM that differ in the sequence of the violation f, in any check. A check ends
-// at its first violation, so the user would otherwise learn of them one run at a time. It also notes the latent differences.
+// survey returns the fields of a raft.FSM that differ in the sequence of the violation f, in any check that is enabled.
+// It also records the latent differences there.
 func (c *Checker) survey(ctx context.Context, f *runner.Counterexample) (fields []string, err error) {
 	defer c.original.mark()()
 	r, err := c.record(c.ownSteps(f.Trace.Steps()))
@@ -60,7 +63,7 @@ func (c *Checker) surveyProblem(r *run, problem sequence.Problem) error {
 			if d.endsCheck() {
 				c.surveyed = addNames(c.surveyed, d.lost...)
 
-				// The other checks must still see the latent differences, for their rows.
+				// Latent differences are not skipped, since the other checks must still record them.
 				d.fields = d.fields[:len(d.fields)-len(latentChanges(d.suspects))]
 				c.surveyed = addNames(c.surveyed, d.shownFields()...)
 			}
@@ -77,8 +80,8 @@ func (d *difference) shownFields() (names []string) {
 	return names
 }
 
-// otherFieldsNote names the fields that have differed, and that the description of d leaves out.
-// It returns nil for none.
+// otherFieldsNote returns a note with the differing fields that the description of d leaves out, or nil if there are
+// none.
 func (d *difference) otherFieldsNote() []string {
 	shown := slices.Concat(d.shownFields(), abbreviated(d.lost))
 	others := addNames(nil, slices.Concat(d.surveyedFields, d.lost)...)

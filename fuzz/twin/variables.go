@@ -9,11 +9,11 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 )
 
-// A package variable that updates write and that Restore brings back is state, and is judged like a field. Any other,
-// such as a metric, is only worth a warning.
+// This file judges differences in package variables. A variable that updates write and that Restore brings back is
+// state, and is judged like a field. Any other variable, such as a metric, is only worth a warning.
 
-// compareVariables reports the package variables in which the twin ends differently. Those that initialization alone
-// has made differ, such as the time of the start, matter only if a call shows them.
+// compareVariables reports the package variables that differ after the twin's last call. A variable that initialization
+// alone has made differ, such as the time of the start, matters only if a call shows it.
 func (j *judge) compareVariables() error {
 	t := j.twin
 	if len(t.outcomes) == 0 || j.glancing {
@@ -23,6 +23,7 @@ func (j *judge) compareVariables() error {
 		return j.difference(t.first+n, gostate.TwinChanges{List: changes})
 	}
 
+	// A probe tells state from other variables.
 	last := len(t.outcomes) - 1
 	changes, err := j.variablesAfter(last)
 	var state []gostate.Change
@@ -36,7 +37,8 @@ func (j *judge) compareVariables() error {
 		return err
 	}
 
-	// The first call that shows it is to blame. Each gets a probe, since a replay must arrive at the same key.
+	// The first call that shows the difference is to blame. Each call gets a probe, due or not, since a replay must
+	// arrive at the same key.
 	for n := range last {
 		earlier, err := j.variablesAfter(n)
 		if len(earlier) > 0 && err == nil {
@@ -50,14 +52,15 @@ func (j *judge) compareVariables() error {
 			break
 		}
 	}
+
 	d := after(last, state)
 	d.inVariable = true
 	j.reportViolation(d)
 	return nil
 }
 
-// variablesAfter returns the differences in the package variables that updates have written, at the twin's n-th
-// outcome.
+// variablesAfter returns the differences in package variables at the twin's n-th outcome. For a reinstalled twin, it
+// keeps only the variables that the original's updates have written.
 func (j *judge) variablesAfter(n int) ([]gostate.Change, error) {
 	t := j.twin
 	original := &t.run.calls[t.first+n].outcome
@@ -87,6 +90,8 @@ func (c *Checker) keptVariables(saved *run, side *restoredSide) (names []string,
 		return nil, nil
 	}
 
+	// Probe the state that was saved and the lagging state. A variable counts if snapshots carry its difference, and a
+	// new instance gets the original's value back.
 	saver := saved.before(side.save)
 	err = c.probe(saver, saved.before(side.lag), c.original, func(a, b *outcome) error {
 		carried, err := c.compareVariables(a, b, gostate.TwinOptions{})
@@ -104,9 +109,9 @@ func (c *Checker) keptVariables(saved *run, side *restoredSide) (names []string,
 	return names, err
 }
 
-// isCountedUp reports whether a number outside of collections is greater after Restore. A metric does that if Restore
-// stores entries by the code that counts them, and may equal the original in a new instance by chance. It errs towards
-// a warning, and an undecided search, for a sum that Restore does not reset.
+// isCountedUp reports whether a number outside of collections is greater after Restore. Such a number is taken for a
+// metric: a metric grows if Restore stores entries through the code that counts them, and may equal the original's in a
+// new instance by chance. For a sum that Restore fails to reset, this errs towards a warning and an undecided search.
 func isCountedUp(c gostate.Change) bool {
 	before, errBefore := strconv.ParseFloat(c.Before, 64)
 	after, errAfter := strconv.ParseFloat(c.After, 64)
@@ -114,8 +119,9 @@ func isCountedUp(c gostate.Change) bool {
 	return areNumbers && after > before && !strings.Contains(c.Path, "[")
 }
 
-// shouldProbeVariables reports whether differences in variables with one cause get a probe. In a replay they all do. The
-// fields of a variable count apart, so that a metric does not use up the probes of the data beside it.
+// shouldProbeVariables reports whether the changes are due for a probe, which they always are in a replay. A search
+// rations probes for each cause, which is a source or "lag", and for each field of a variable, so that a metric does
+// not use up the probes of the data next to it.
 func (c *Checker) shouldProbeVariables(changes []gostate.Change, cause string) (due bool) {
 	var names []string
 	for _, change := range changes {
@@ -127,15 +133,16 @@ func (c *Checker) shouldProbeVariables(changes []gostate.Change, cause string) (
 	return due
 }
 
-// inVariablesOf returns the changes in those variables that others has too.
+// inVariablesOf returns the changes whose variables also have a change in others.
 func inVariablesOf(changes, others []gostate.Change) []gostate.Change {
 	isOutside := func(c gostate.Change) bool { return !hasVariable(others, c.Field) }
 	return slices.DeleteFunc(slices.Clone(changes), isOutside)
 }
 
-// inPartsOf is like inVariablesOf, but tells the fields of a variable apart: Restore may note a snapshot's size or
-// writer beside a timing. It errs towards a warning if a difference moves to another field. A list that may have been
-// cut proves nothing about fields, so the whole variable then counts.
+// inPartsOf is like inVariablesOf, but a change in others must also be in the same field of the variable. One variable
+// may hold a timing, which differs between twins, and a snapshot's size or writer, which Restore notes. This errs
+// towards a warning if a difference moves to another field. A list that may have been cut at shownChanges proves
+// nothing about fields, so the whole variable then counts.
 func inPartsOf(changes, others []gostate.Change) (kept []gostate.Change) {
 	for _, c := range inVariablesOf(changes, others) {
 		one := []gostate.Change{c}

@@ -7,20 +7,23 @@ import (
 	hooks "github.com/lockstep-raft/lockstep/goprogram/guest/twin"
 )
 
-// variation is one way in which a twin differs from the original.
+// variation is one way in which a twin differs from the original: the source that it varies, and how.
 type variation struct {
-	source  hooks.Source
+	source hooks.Source
+	// variant selects the behaviour of the source's hook, as in hooks.Settings.Variant.
 	variant uint8
-	// skew is what the twin's wall clock is ahead.
+	// skew is how far the twin's wall clock is ahead of the original's. It may be negative.
 	skew time.Duration
-	// allAtOnce applies all calls at one time, as a replay of the log does. pause instead passes before each call.
+	// allAtOnce makes the twin apply all calls at the same time, as a replay of the log does.
 	allAtOnce bool
-	pause     time.Duration
+	// pause is the additional time that passes before each of the twin's calls.
+	pause time.Duration
 
-	// reinstalled makes package initialization and New differ too.
+	// reinstalled makes package initialization and New differ too. Such a twin needs a machine of its own.
 	reinstalled bool
-	// only, unless it is 0, limits the variation to one site. traced reports the stacks of all.
-	only   uint32
+	// only limits the variation to one hooks.Read.Site, unless it is 0.
+	only uint32
+	// traced makes the twin report the stack of each read.
 	traced bool
 }
 
@@ -31,8 +34,8 @@ const (
 	farSkew = 400*day + time.Hour + 2*time.Minute + 3*time.Second + 4_005_006
 )
 
-// variations has those of each source but the order of small maps, the likeliest to show a difference first. The large
-// skews put the clock on either side of nearly all times that a search generates.
+// variations lists the variations of each source, the likeliest to show a difference first. variationsOf adds the
+// orders of small maps. The large skews put the clock on either side of nearly all times that a search generates.
 var variations = [hooks.Sources][]variation{
 	hooks.MapOrder:   variants(hooks.SmallMap, 10),
 	hooks.Select:     variants(0, 8),
@@ -46,6 +49,7 @@ var variations = [hooks.Sources][]variation{
 	hooks.Zone:  {{variant: hooks.EastZone}, {variant: hooks.WestZone}},
 }
 
+// variants returns n variations whose variants count up from first.
 func variants(first, n uint8) (list []variation) {
 	for i := range n {
 		list = append(list, variation{variant: first + i})
@@ -73,9 +77,13 @@ func variationsOf(source hooks.Source, initial, calls *reads) (list []variation)
 		return append(list, variations[source]...)
 	}
 
+	// A timer or a goroutine that initialization has started can be varied in the calls alone.
 	if calls[source] > 0 || actsLater(source) && initial[source] > 0 {
 		list = all(calls[source])
 	}
+
+	// Any other read in initialization needs a reinstalled twin. Variations of the time between calls cannot affect
+	// that read.
 	if initial[source] > 0 && !actsLater(source) {
 		n := 0
 		for _, v := range all(initial[source]) {
@@ -98,7 +106,7 @@ func (v *variation) installation() hooks.Settings {
 	return hooks.Settings{Source: v.source, Only: v.only, Variant: v.variant, Skew: int64(v.skew)}
 }
 
-// at returns the settings and the time of the twin's i-th call, if it begins to differ with the call first.
+// at returns the settings and the time of the twin's i-th call. first is the index of the twin's first call.
 func (v *variation) at(r *run, first, i int) (s hooks.Settings, time int64) {
 	c := &r.calls[i]
 	s, time = v.installation(), c.time
@@ -107,6 +115,7 @@ func (v *variation) at(r *run, first, i int) (s hooks.Settings, time int64) {
 		s.Mode |= hooks.Trace
 	}
 
+	// The pauses add up, to at most 100 years.
 	paused := min(int64(i-first+1), int64(100*year/max(v.pause, day))) * int64(v.pause)
 	switch {
 	case v.source == hooks.Timer && v.allAtOnce: // only the machine's own clock makes timers fire
@@ -121,7 +130,8 @@ func (v *variation) at(r *run, first, i int) (s hooks.Settings, time int64) {
 	return s, time
 }
 
-// sourceNames complete "depends on". A script looks for the word order, clock or random.
+// sourceNames holds the words that follow "depends on" for each source. Scripts look for the word order, clock or
+// random.
 var sourceNames = [hooks.Sources]string{
 	hooks.MapOrder:   "map order",
 	hooks.Select:     "the order in which select tries its cases",
@@ -150,6 +160,7 @@ func (v *variation) note() string {
 	return ""
 }
 
+// roughly formats d in years or days if it has at least two of them.
 func roughly(d time.Duration) string {
 	switch {
 	case d >= 2*year:

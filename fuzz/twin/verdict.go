@@ -17,49 +17,64 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
+// A search without a violation passes only if its twins have compared enough. This file counts what they have compared
+// and left out, and words that for the verdict.
+
 // Counts say what a Checker has compared, and what it could not.
 type Counts struct {
-	// sequences counts those that have changed the state, and reading those of them that have read each source.
-	sequences        uint64
+	// sequences counts the sequences that were checked for nondeterminism, and in which an update has run to its end.
+	sequences uint64
+	// sequencesReading counts for each source how many of those sequences have read it.
 	sequencesReading [hooks.Sources]uint64
-	// restores counts the snapshots of changed states that were restored into new instances, and lagging into others.
-	restores, laggingRestores uint64
-	callsAfterRestore         uint64
-	retention                 retention
-	// overlaps counts the snapshots that were persisted after later calls. blocksApply is set if an open one has made
-	// a call wait, and live as difference.isLive.
-	overlaps          uint64
-	blocksApply, live bool
+	// restores counts the snapshots after an update that were restored into a new instance.
+	restores uint64
+	// laggingRestores counts the snapshots after an update that were restored into a lagging instance.
+	laggingRestores uint64
+	// callsAfterRestore counts the calls on restored sides whose replies were compared.
+	callsAfterRestore uint64
+	// retention is the evidence that snapshots keep the state.
+	retention retention
+	// overlaps counts the snapshots that were persisted after later calls, and then compared.
+	overlaps uint64
+	// blocksApply is set if a call has blocked between Snapshot and Persist.
+	blocksApply bool
+	// live is set if there was a liveWarning.
+	live bool
 	// refusedWhenNew is set if Snapshot has returned an error for a state that no update had changed.
 	refusedWhenNew bool
-	// refusedAfterInvalidEntry is set if it has returned one after an entry that was no command.
+	// refusedAfterInvalidEntry is set if Snapshot has returned an error after an entry that was no command.
 	refusedAfterInvalidEntry bool
 
 	// tooSlow counts the runs that have ended at one of Lockstep's limits.
 	tooSlow uint64
-	// unreadable says why no field can be read, or is "". skipped has the parts of the state that were not compared.
+	// unreadable says why no field can be read, or is "".
 	unreadable string
-	skipped    []string
+	// skipped lists the parts of the state that were not compared.
+	skipped []string
 	// unstable has the methods whose replies after a Restore were not compared, since they depend on an order.
 	unstable []string
-	// unordered has the queries whose order after a Restore was put down to local fields.
+	// unordered lists the queries whose different order after a Restore was attributed to local fields.
 	unordered []string
 	// private has the methods whose replies after a Restore differed in private fields.
 	private []string
-	// otherOffsets has those whose times had the offset of the restored side's zone.
+	// otherOffsets lists the methods whose replies had times with the offset of the restored side's zone.
 	otherOffsets []string
 	// localTimes has the fields and replies whose times had the offset of each twin's own zone.
 	localTimes []string
 	// telemetry has the libraries whose insides were not compared.
 	telemetry []string
-	// guesses has the differences that were taken for layout.
+	// guesses lists the differences that were assumed to be in a container's layout, and not in its data.
 	guesses []string
-	// unset has the fields of the unsetWarnings.
+	// unset lists the nil fields that have caused an unsetWarning.
 	unset []string
 }
 
-// maxCounted limits the lists in Counts, and maxNamed the part of one that a verdict shows.
-const maxCounted, maxNamed = 1000, 5
+const (
+	// maxCounted limits the length of a list that addNames builds.
+	maxCounted = 1000
+	// maxNamed limits the names that a verdict shows of one list.
+	maxNamed = 5
+)
 
 // abbreviated returns the first names of a list, and then the number of the others.
 func abbreviated(names []string) []string {
@@ -71,6 +86,7 @@ func abbreviated(names []string) []string {
 
 func joinNames(names []string) string { return strings.Join(abbreviated(names), ", ") }
 
+// addNames appends the names that list lacks, up to a length of maxCounted.
 func addNames(list []string, names ...string) []string {
 	for _, name := range names {
 		if len(list) < maxCounted && !slices.Contains(list, name) {
@@ -83,6 +99,7 @@ func addNames(list []string, names ...string) []string {
 func (n *Counts) addSkipped(parts ...string) { n.skipped = addNames(n.skipped, parts...) }
 func (n *Counts) addUnstable(method string)  { n.unstable = addNames(n.unstable, method) }
 
+// addComparison notes what a comparison has skipped or guessed.
 func (n *Counts) addComparison(found *gostate.TwinChanges) {
 	n.addSkipped(found.NotCompared()...)
 	n.telemetry = addNames(n.telemetry, found.Telemetry...)
@@ -91,6 +108,7 @@ func (n *Counts) addComparison(found *gostate.TwinChanges) {
 	}
 }
 
+// addSequence counts a run whose twins have been checked. read holds the sources that it has read.
 func (n *Counts) addSequence(r *run, read *reads) {
 	if r.truncated {
 		n.tooSlow++
@@ -148,9 +166,10 @@ func (t Totals) Add(c *Checker) {
 	n.telemetry = addNames(n.telemetry, other.telemetry...)
 }
 
-// Amend adds the checks that failOn names, and those that are on by default, to a result that has its verdict. It makes
-// the result undecided if one that is required has judged nothing.
+// Amend adds the results of twins to r, which already has a verdict. It covers the checks that failOn names, and those
+// that are on by default. It makes a pass undecided if a required check has judged nothing.
 func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.Set[sequence.Problem]) {
+	// There is nothing to add without twins, or after a violation that is more than a field difference.
 	named := slices.ContainsFunc(failOn, sequence.Problem.NeedsTwins)
 	if !named && !target.Config.UsesTwins() || r.Verdict == verdict.Violation && len(r.Consequences()) > 0 {
 		return
@@ -160,7 +179,9 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 	undecided := ""
 	programs := slices.SortedFunc(maps.Keys(t), func(a, b *Program) int { return cmp.Compare(a.Name, b.Name) })
 	for _, p := range programs {
-		requires := func(problem sequence.Problem) bool { return failOn.Has(problem) || target.Requires(p.Name, problem) }
+		requires := func(problem sequence.Problem) bool {
+			return failOn.Has(problem) || target.Requires(p.Name, problem)
+		}
 		fails := func(problem sequence.Problem) bool {
 			return requires(problem) || (r.Replays == nil && target.FailsOn(p.Name, problem))
 		}
@@ -175,6 +196,9 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 		if fails(sequence.ProblemNondeterminism) {
 			passed, undecided = append(passed, v.twinsSentence()), cmp.Or(undecided, v.whyNoTwins())
 		}
+
+		// A check of snapshots that is not required, and has seen no loss, leaves only a caveat if it has judged too
+		// little.
 		switch why := v.whyNoRestores(); {
 		case !fails(sequence.ProblemSnapshots):
 		case p.Pair && why != "" && !requires(sequence.ProblemSnapshots) && len(v.retention.lost) == 0:
@@ -188,7 +212,8 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 			gaps = append(gaps, p.missingPair())
 		}
 
-		// The user must learn of it with the rows, or accepting those would leave the search undecided.
+		// Mention a lost package variable together with the field differences. Otherwise the user would accept those,
+		// and only then learn that the search is undecided.
 		losesVariable := p.isFSM && !v.replay && len(v.retention.lost) > 0
 		if losesVariable && r.Verdict == verdict.Violation {
 			r.Notes = append(r.Notes, display.OneLine(v.whyNotRetained())+".")
@@ -196,6 +221,7 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 		gaps = append(gaps, p.warningCaveats(r.Warnings)...)
 		gaps = append(gaps, v.gaps()...)
 	}
+
 	for _, a := range target.Apps {
 		if named && !slices.ContainsFunc(programs, func(p *Program) bool { return p.Name == a.Name }) {
 			gaps = append(gaps, a.Name+" had no twins, since it was not given as a Go package's source")
@@ -223,11 +249,13 @@ func (p *Program) warningCaveats(warnings []*runner.Failure) (clauses []string) 
 type programVerdict struct {
 	*Program
 	*Counts
-	// ofProgram names the program, if there are several.
+	// ofProgram is " of NAME" if the application has several programs, and otherwise "".
 	ofProgram string
-	replay    bool
+	// replay is set if the verdict is that of a replay, and not of a search.
+	replay bool
 }
 
+// twinsSentence returns the sentence for a passed check of nondeterminism, with the sources that were read.
 func (v programVerdict) twinsSentence() string {
 	var read []string
 	for _, group := range []struct {
@@ -259,16 +287,19 @@ func (v programVerdict) twinsSentence() string {
 	return fmt.Sprintf("Twins%s agreed in %s, of which %s", v.ofProgram, sequences, strings.Join(read, " and "))
 }
 
+// restoresSentence returns the sentence for a passed check of snapshots.
 func (v programVerdict) restoresSentence() string {
 	text := fmt.Sprintf("Snapshots%s were restored into %s and %s, and %s agreed afterwards", v.ofProgram,
 		display.Count(v.restores, "new instance"), display.Count(v.laggingRestores, "lagging one"),
 		display.Count(v.callsAfterRestore, "call"))
 	if v.overlaps > 0 {
-		text += fmt.Sprintf(", as did %s with commands between Snapshot and Persist", display.Count(v.overlaps, "replica"))
+		text += fmt.Sprintf(", as did %s with commands between Snapshot and Persist",
+			display.Count(v.overlaps, "replica"))
 	}
 	return text
 }
 
+// whyNoTwins returns the reason why the check of nondeterminism cannot count as a pass, or "" if it can.
 func (v programVerdict) whyNoTwins() string {
 	const flag = "--fail-on " + string(sequence.ProblemNondeterminism)
 	switch {
@@ -283,6 +314,7 @@ func (v programVerdict) whyNoTwins() string {
 	return ""
 }
 
+// whyNoRestores returns the reason why the check of snapshots cannot count as a pass, or "" if it can.
 func (v programVerdict) whyNoRestores() string {
 	const flag = "--fail-on " + string(sequence.ProblemSnapshots)
 	switch {
@@ -307,6 +339,8 @@ func (v programVerdict) gaps() (clauses []string) {
 	for _, field := range v.unset {
 		clauses = append(clauses, metadata.UnsetCaveat(field))
 	}
+
+	// Parts of the state that were left out.
 	if len(v.Local) > 0 {
 		var names []string
 		for _, f := range v.Local {
@@ -319,7 +353,8 @@ func (v programVerdict) gaps() (clauses []string) {
 		clauses = append(clauses, "//lockstep:local excused "+strings.Join(names, ", "))
 	}
 	if len(v.guesses) > 0 {
-		clauses = append(clauses, "differences"+v.ofProgram+" were guessed to be layout, not data: "+joinNames(v.guesses))
+		clauses = append(clauses,
+			"differences"+v.ofProgram+" were guessed to be layout, not data: "+joinNames(v.guesses))
 	}
 	if len(v.telemetry) > 0 {
 		clauses = append(clauses, "the insides of "+joinNames(v.telemetry)+" counted as local")
@@ -328,6 +363,8 @@ func (v programVerdict) gaps() (clauses []string) {
 		parts := strings.Join(abbreviated(v.skipped), "; ")
 		clauses = append(clauses, "a part of the state"+v.ofProgram+" was not compared ("+parts+")")
 	}
+
+	// Replies and times that were not compared exactly.
 	if len(v.unstable) > 0 {
 		clauses = append(clauses, fmt.Sprintf("some replies of %s were not judged, since they depend on map order "+
 			"(see --fail-on %s)", joinNames(v.unstable), sequence.ProblemNondeterminism))
@@ -343,15 +380,20 @@ func (v programVerdict) gaps() (clauses []string) {
 			" have the host's offset")
 	}
 	if len(v.localTimes) > 0 {
-		clauses = append(clauses, "times"+v.ofProgram+" in time.Local have each host's offset, and only their instants were "+
-			"compared (call UTC if they are encoded): "+joinNames(slices.Sorted(slices.Values(v.localTimes))))
+		clauses = append(clauses,
+			"times"+v.ofProgram+" in time.Local have each host's offset, and only their instants were "+
+				"compared (call UTC if they are encoded): "+joinNames(slices.Sorted(slices.Values(v.localTimes))))
 	}
+
+	// Trials and runs that were incomplete.
 	if v.live {
-		clauses = append(clauses, "snapshots"+v.ofProgram+" hold commands that Raft applies again after Restore, and Persist "+
-			"was not checked for data races")
+		clauses = append(clauses,
+			"snapshots"+v.ofProgram+" hold commands that Raft applies again after Restore, and Persist "+
+				"was not checked for data races")
 	}
 	if v.blocksApply {
-		clauses = append(clauses, "an open snapshot"+v.ofProgram+" blocks Apply, so not all commands ran before Persist")
+		clauses = append(clauses,
+			"an open snapshot"+v.ofProgram+" blocks Apply, so not all commands ran before Persist")
 	} else if v.isFSM && v.overlaps == 0 && v.restores > 0 && !v.replay {
 		clauses = append(clauses, "no command"+v.ofProgram+" ran between Snapshot and Persist")
 	}

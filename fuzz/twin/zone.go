@@ -12,9 +12,11 @@ import (
 
 // This file has the rules for twins and restored sides whose host is in another time zone.
 
-// checkZone is checkVariation for a twin in another time zone. One that begins in the middle of a run is like a process
-// whose zone changes: a time that it has parsed from +00:00 is in time.Local, and moves with it. No replica does that,
-// so a difference counts only if a twin shows it that has been in its zone from the start. That one costs more.
+// checkZone is checkVariation for a twin in another time zone.
+//
+// A twin that begins in the middle of a run is like a process whose zone changes: a time that it has parsed from +00:00
+// is in time.Local, and moves with the zone. No replica does that. So a difference counts only if it shows on a twin
+// that has been in its zone from the start. Such a twin costs more, and so runs only after the cheap twin has differed.
 func (c *Checker) checkZone(r *run, v variation, report func(*difference)) error {
 	fromStart := v
 	fromStart.reinstalled = r.initial.reads[hooks.Zone] > 0
@@ -24,7 +26,7 @@ func (c *Checker) checkZone(r *run, v variation, report func(*difference)) error
 		note := func(d *difference) { differs = differs || c.wanted(d.key) }
 		localTimes := c.Counts.localTimes
 		err := c.checkVariation(r, v, note)
-		c.Counts.localTimes = localTimes // for the same reason, this twin's do not count
+		c.Counts.localTimes = localTimes // the cheap twin's local times do not count either
 		if !differs || err != nil {
 			return err
 		}
@@ -32,7 +34,8 @@ func (c *Checker) checkZone(r *run, v variation, report func(*difference)) error
 	return c.checkVariation(r.prefix(len(r.calls)), fromStart, report)
 }
 
-// noteZone records whether a restored side has read the local zone in o. Until one has, other zones change nothing.
+// noteZone records whether a restored side has read the local time zone in o. Until a side has, trials in other zones
+// would change nothing.
 func (c *Checker) noteZone(o *outcome) {
 	c.restoredReadsZone = c.restoredReadsZone || o.reads[hooks.Zone] > 0
 }
@@ -52,8 +55,8 @@ func (c *Checker) stabilityIn(r *run, t *trial) (likeness, error) {
 var jsonTime = regexp.MustCompile(`(\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d))\\*"`)
 
 // sameUpToOffsets reports whether two replies have the same text once their times are in UTC. A snapshot may keep only
-// a time's instant, which JSON then writes with the host's offset. Both replies must have their Go values, whose
-// comparison tells such a time from a text that the program has formatted.
+// a time's instant, which JSON then writes with the host's offset. Both replies must have their Go values, since only
+// the comparison of those tells such a time from a text that the program has formatted.
 func (p *Program) sameUpToOffsets(original *call, other *outcome) bool {
 	inUTC := func(r *fsm.Result) string {
 		text := p.printer.WholeReply(original.export, r.Reply)
