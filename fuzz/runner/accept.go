@@ -12,7 +12,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// trapFinding returns the name of a trap in the method m of a raft.FSM, and its Failure.Cause.
+// The owner of a Go package can accept a finding with a directive, such as "//lockstep:accept panic: FSM.Apply". This
+// file gives the traps of a raft.FSM such findings, and words what a report says about directives.
+
+// trapFinding returns the finding for a trap with the given text in the method m of a raft.FSM. cause has the user's
+// lines in the stack, as in Failure.Cause.
 func (a *App) trapFinding(m *Method, text string) (_ accept.Finding, cause string) {
 	function, lines := a.ownPackages.OwnFrames(text)
 
@@ -30,8 +34,8 @@ func (a *App) trapFinding(m *Method, text string) (_ accept.Finding, cause strin
 	return accept.In(accept.Panic, cmp.Or(function, method)), cause
 }
 
-// nameTrap names f, which is a trap in m, if that is a method of a raft.FSM. The key then has the place and not the
-// text, which may quote the entry.
+// nameTrap sets the finding and the cause of f, which is a trap in m, if m is a method of a raft.FSM. The key of f then
+// has the lines of the trap in place of its text, which may quote the entry.
 func (r *Runner) nameTrap(f *Counterexample, m *Method, text string) {
 	a := r.App(f.canister)
 	if a == nil || a.FSM == nil || m == nil {
@@ -46,7 +50,7 @@ func (r *Runner) nameTrap(f *Counterexample, m *Method, text string) {
 	}
 }
 
-// acceptsTrap reports whether a directive accepts the trap of a user's call of m, which may be nil, with arg.
+// acceptsTrap reports whether a directive accepts the trap of a user's call of m with arg. m may be nil.
 func (r *Runner) acceptsTrap(m *Method, arg []byte, text string) bool {
 	if m == nil {
 		return false
@@ -56,7 +60,8 @@ func (r *Runner) acceptsTrap(m *Method, arg []byte, text string) bool {
 		return false
 	}
 
-	// Only a search would warn of an invalid entry. Its repetition on a twin must not make a directive count as used.
+	// Only a search, which has Warn, would warn of an invalid entry. When a twin repeats such an entry, that must not
+	// make a directive count as used.
 	if r.Warn == nil && !m.Query && a.isInvalidEntry(arg) {
 		return false
 	}
@@ -64,7 +69,8 @@ func (r *Runner) acceptsTrap(m *Method, arg []byte, text string) bool {
 	return a.Accepted.Accepts(f)
 }
 
-// ClosingLines returns the end of the report of a failure: a raft.FSM's generated entries, and how to accept it.
+// ClosingLines returns the last lines of the report of f: a note on its generated entries, and the directives that
+// would accept it.
 func (r *Result) ClosingLines(f *Failure) (lines []string) {
 	if note := f.GeneratedNote(); note != "" {
 		lines = append(lines, note)
@@ -97,8 +103,8 @@ func (r *Result) DirectivePlace() string {
 }
 
 // CountAccepted adds to the verdict how many directives //lockstep:accept have matched a finding, and returns that
-// sentence or "". It names the others if the search is complete, since only then they are likely to be stale. It is not
-// complete if the native judge has no verdict. It must be called once, after all judges.
+// sentence, or "" if no directive counts. It names the unused directives only if the search is complete and the native
+// judge has a verdict, since only then are they likely to be stale. It must be called once, after all judges.
 func (r *Result) CountAccepted(complete bool) string {
 	var used, unused []accept.Directive
 	for _, set := range r.Accepted {
@@ -113,7 +119,7 @@ func (r *Result) CountAccepted(complete bool) string {
 		unused = slices.DeleteFunc(unused, func(d accept.Directive) bool { return d.Finding.Check.NeedsUpgrade() })
 	}
 
-	// Nor is one for a fault that was not injected.
+	// Nor is a directive for a fault that was not injected.
 	unused = slices.DeleteFunc(unused, func(d accept.Directive) bool {
 		return d.Check == accept.Crash && r.Faults[sequence.FaultCrashes] == 0 ||
 			d.Check == accept.DiskError && r.Faults[sequence.FaultDiskErrors] == 0

@@ -21,12 +21,13 @@ import (
 // and after such an upgrade, with no step between, and warns if an answer changes. The queries depend only on the
 // sequence, so that a replay asks them too.
 const (
-	// recentSteps is how many of a sequence's last steps are searched for queries, and repeatedQueries how many of
-	// those are asked again.
-	recentSteps     = 256
+	// recentSteps is the number of a sequence's last steps that are searched for queries.
+	recentSteps = 256
+	// repeatedQueries limits the queries among those steps that are asked again.
 	repeatedQueries = 8
-	// sharedBytes is how much of the common beginning of two answers a warning shows, and answerBytes how much of each.
+	// sharedBytes is the number of equal bytes that a warning shows before two answers begin to differ.
 	sharedBytes = 20
+	// answerBytes is the number of bytes that a warning shows of each answer.
 	answerBytes = 60
 )
 
@@ -37,7 +38,8 @@ type answer struct {
 	result fsm.Result
 }
 
-// shouldKeepState reports whether the upgrade of a, which comes next, should change nothing, and that matters.
+// shouldKeepState reports whether the state of a is to be compared across its next upgrade. That needs an upgrade to
+// the module that a already runs, no outstanding calls, and no focus on another problem.
 func (r *Runner) shouldKeepState(a *App) bool {
 	c := r.Named(a.Name)
 	if r.focus != nil && r.focus.Problem != sequence.ProblemState || r.ReleaseOf(c) != a.Last || c.Outstanding > 0 {
@@ -60,8 +62,9 @@ func (r *Runner) answersBefore(a *App) ([]answer, error) {
 	return r.runQueries(r.queriesToCompare(a, r.recentStepsOf(a)))
 }
 
-// queriesToCompare returns the latest queries among the recent steps of a, and each query as the user who made the
-// last update that had an effect, with values from that update.
+// queriesToCompare returns the queries to ask before and after an upgrade of a, without results. These are the latest
+// queries among the recent steps. In addition, each query method is asked once with the caller and the values of the
+// last update that had an effect.
 func (r *Runner) queriesToCompare(a *App, recent []sequence.Step) (list []answer) {
 	add := func(m *Method, caller, arg []byte) {
 		arg, fits := m.message(arg)
@@ -73,6 +76,8 @@ func (r *Runner) queriesToCompare(a *App, recent []sequence.Step) (list []answer
 			list = append(list, answer{method: m, query: q})
 		}
 	}
+
+	// Going backwards, repeat the latest queries, and find the last update that had an effect.
 	queries := a.Last.comparedQueries()
 	var update sequence.Step
 	for _, s := range slices.Backward(recent) {
@@ -84,6 +89,8 @@ func (r *Runner) queriesToCompare(a *App, recent []sequence.Step) (list []answer
 			add(m, s.Caller, s.Arg)
 		}
 	}
+
+	// Ask every query about that update. Without an update, the owner asks with zero values.
 	if update.Action == 0 {
 		update.Caller = r.Owner()
 	}
@@ -108,6 +115,8 @@ func argumentFrom(update *sequence.Step, m *Method) (arg []byte, ok bool) {
 	if err != nil {
 		parts = nil
 	}
+
+	// add appends a value of the type t, and reports whether it can. It uses each value of the update once.
 	var add func(t *candid.Type) bool
 	add = func(t *candid.Type) bool {
 		t = t.Resolved()
@@ -132,6 +141,7 @@ func argumentFrom(update *sequence.Step, m *Method) (arg []byte, ok bool) {
 		}
 		return true
 	}
+
 	arg = bytes.Clone(m.Header)
 	ok = value.HaveValues(m.Types) && !slices.ContainsFunc(m.Types, func(t *candid.Type) bool { return !add(t) })
 	return arg, ok
@@ -152,7 +162,7 @@ func (r *Release) comparedQueries() []*Method {
 	return queries
 }
 
-// runQueries asks the queries of list, and returns those that have a result within their fuel.
+// runQueries runs the queries of list, and returns those that have a result within their fuel, with that result.
 func (r *Runner) runQueries(list []answer) (answered []answer, err error) {
 	for _, a := range list {
 		if a.result, err = r.runQuery(a.method, a.query); err != nil && !errors.Is(err, ErrCutShort) {
@@ -165,8 +175,9 @@ func (r *Runner) runQueries(list []answer) (answered []answer, err error) {
 	return answered, nil
 }
 
-// compareAnswers asks the queries of before again, after the upgrade of a, and warns of each answer that has changed.
-// That is no defect: an answer may follow map order, a declared loss, or the form in which a hook rebuilds a value.
+// compareAnswers asks the queries of before again, after the upgrade of a, and warns of each answer that has changed. A
+// change is only a warning, since an answer may follow map order, a declared loss, or the form in which a hook rebuilds
+// a value.
 func (r *Runner) compareAnswers(a *App, before []answer) error {
 	for i, old := range before {
 		after, err := r.runQueries(before[i : i+1])

@@ -10,26 +10,30 @@ import (
 // reproducible. One unit of work is one unit of fuel, about a nanosecond. These constants are the costs and limits in
 // that unit.
 const (
-	StepWork    = 60_000    // per execution, in addition to its fuel
-	PageWork    = 3_000     // per committed page
-	upgradeWork = 1_000_000 // per upgrade, in addition to its fuel and its memory
-	RestoreWork = 200_000   // per restore of a saved state
+	// StepWork is the work of an execution, in addition to its fuel.
+	StepWork = 60_000
+	// PageWork is the work of a committed page.
+	PageWork = 3_000
+	// upgradeWork is the work of an upgrade, in addition to its fuel and its memory.
+	upgradeWork = 1_000_000
+	// RestoreWork is the work of restoring a saved state.
+	RestoreWork = 200_000
 
-	// An execution first runs with a reduced fuel limit, the allowance of its cost center (see budget). That starts at
-	// leastFuel, and grows to twice the most that an execution of the center has needed, up to mostFuel.
+	// minAllowance is the first allowance of a cost center: the reduced fuel limit with which its executions first run.
 	minAllowance = 10_000_000
+	// maxAllowance limits the allowance, which grows to twice the most fuel that an execution of the center has needed.
 	maxAllowance = 300_000_000
-	// The search limits how much time slow methods get. When one execution costs more work than usualWork, the
-	// difference is added to the excess of its cost center (see budget). The search avoids a center while its excess is
-	// over leastExcess and is also more than 1/excessShare of all other work.
-	usualWork   = 500_000
+	// usualWork is the work of an execution that is not slow. Work beyond it adds to the excess of the cost center.
+	usualWork = 500_000
+	// excessShare limits the time of slow methods. The search avoids a cost center while its excess is over minExcess,
+	// and also more than 1/excessShare of all other work.
 	excessShare = 4
 	// upgradeShare is used in place of excessShare for the cost center of a canister's upgrades.
 	upgradeShare = 24
-	minExcess    = 100_000_000
-	// An execution that runs out of its reduced fuel limit is run again with the canister's real limit. Such a run can
-	// be slow, so the search must then spend CreditShare times its fuel on other executions before it allows the next
-	// one.
+	// minExcess is the excess up to which no cost center is avoided.
+	minExcess = 100_000_000
+	// CreditShare limits the runs with the canister's real fuel limit, which follow when an allowance was too small.
+	// Such a run can be slow, so the search must spend CreditShare times its fuel on other executions before the next.
 	CreditShare = 2
 )
 
@@ -41,6 +45,7 @@ var ErrCutShort = errors.New("the sequence was cut short")
 // charges it to cost centers. There is a cost center for each method (with the calls that it causes), for each
 // property, for each canister's timer and heartbeat together, and for each canister's upgrades.
 type budget struct {
+	// Work is the work of the runner so far.
 	Work uint64
 	// Bounded enables the reduced fuel limits. It is false in a replay, where every execution gets the canister's real
 	// limit.
@@ -48,15 +53,22 @@ type budget struct {
 	// RetryFullFuel lets an upgrade that runs out of its reduced fuel limit run again with the real limit. The search
 	// sets it only for selected upgrades, such as those after it has made the state large.
 	RetryFullFuel bool
-	centers       []center
-	// fullFuelAfter holds the value that work must reach before another execution may run with the real fuel limit: [0] for
-	// messages, [1] for upgrades. See CreditShare.
+	// centers is indexed by cost center.
+	centers []center
+	// fullFuelAfter holds the value that Work must reach before another execution may run with the real fuel limit: [0]
+	// for messages, [1] for upgrades. See CreditShare.
 	fullFuelAfter [2]uint64
 	// Cut counts the executions that were undone because they were too slow for the budget (see ErrCutShort).
 	Cut uint64
 }
 
-type center struct{ allowance, excess uint64 }
+// center is the budget of one cost center.
+type center struct {
+	// allowance is the reduced fuel limit of its executions. A value below minAllowance stands for minAllowance.
+	allowance uint64
+	// excess is the work that its executions have taken beyond usualWork each.
+	excess uint64
+}
 
 // Paused reports whether cost center i has used more than its share of the work, so that the search should avoid it for
 // now.
@@ -68,7 +80,7 @@ func (b *budget) Excess(i int) uint64 { return b.centers[i].excess }
 // AllowFullFuel lets the next slow execution run with its real fuel limit, however recently another has.
 func (b *budget) AllowFullFuel() { b.fullFuelAfter = [2]uint64{} }
 
-// UpgradesPaused is like paused for the upgrades of a.
+// UpgradesPaused is like Paused for the upgrades of a.
 func (b *budget) UpgradesPaused(a *App) bool { return b.exceeds(a.upgradeCenter, upgradeShare) }
 
 func (b *budget) exceeds(i int, share uint64) bool {
@@ -81,10 +93,11 @@ func (b *budget) exceeds(i int, share uint64) bool {
 // allowance. If that is too little, run calls do again with 0, or returns ErrCutShort if the budget does not permit
 // another full execution yet.
 func (b *budget) run(i int, upgrade bool, do func(maxFuel uint64) (uint64, error)) error {
-	c, fixed, paidAt := &b.centers[i], uint64(StepWork), &b.fullFuelAfter[0]
+	c, fixed, fullFuelAfter := &b.centers[i], uint64(StepWork), &b.fullFuelAfter[0]
 	if upgrade {
-		fixed, paidAt = upgradeWork, &b.fullFuelAfter[1]
+		fixed, fullFuelAfter = upgradeWork, &b.fullFuelAfter[1]
 	}
+
 	if b.Bounded {
 		allowance := max(c.allowance, minAllowance)
 		fuel, err := do(allowance)
@@ -96,14 +109,19 @@ func (b *budget) run(i int, upgrade bool, do func(maxFuel uint64) (uint64, error
 		if !errors.Is(err, fsm.ErrMaxFuel) {
 			return err
 		}
-		if b.Work < *paidAt || upgrade && !b.RetryFullFuel {
+
+		// The allowance was too small, and the execution has been undone.
+		if b.Work < *fullFuelAfter || upgrade && !b.RetryFullFuel {
 			b.Cut++
 			return ErrCutShort
 		}
 	}
+
 	fuel, err := do(0)
 	b.Work += fixed + fuel
-	*paidAt = b.Work + CreditShare*fuel
+	*fullFuelAfter = b.Work + CreditShare*fuel
+
+	// An execution that no allowance could cover does not raise it.
 	if fuel <= maxAllowance {
 		c.allowance = max(c.allowance, min(2*fuel, maxAllowance))
 	}

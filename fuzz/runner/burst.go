@@ -12,10 +12,11 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// burstStepWork is the work of a step in a burst in addition to its fuel, and burstWork that of undoing a burst.
 const (
+	// burstStepWork is the work of a step in a burst, in addition to its fuel.
 	burstStepWork = 5_000
-	burstWork     = 300_000
+	// burstWork is the work of undoing a burst.
+	burstWork = 300_000
 )
 
 // Burster runs bursts: updates and waits of one Go program, in one transaction that is then undone. The invariants are
@@ -26,34 +27,46 @@ const (
 // other method of the Runner may be called.
 type Burster struct {
 	r *Runner
-	// Work is the cost of all bursts, and Executed counts their steps that passed. The Runner's totals include neither.
-	Work, Executed uint64
-	// Calls and Succeeded count the updates by cost center.
-	Calls, Succeeded []uint64
+	// Work is the work of all bursts. The Runner's Work does not include it.
+	Work uint64
+	// Executed counts the steps of bursts that have passed. The Runner's Executed does not include them.
+	Executed uint64
+	// Calls counts the updates that have passed, by cost center.
+	Calls []uint64
+	// Succeeded counts those of Calls whose reply was no error or refusal.
+	Succeeded []uint64
 
-	// Stop says why the last burst's last step looked wrong, without particulars. It is "" if all steps passed.
+	// Stop says why the last step of the last burst looked wrong, with numbers and strings masked (see Stats.Masked).
+	// It is "" if all steps passed.
 	Stop string
-	// steps are those of that burst.
+	// steps holds the steps of the last burst.
 	steps []burstStep
 
-	// held counts the checks of each property, by cost center.
+	// held counts how often each property has held, by cost center.
 	held     []uint64
 	refusals refusals
-	// selectors holds the step that calls each update in its module, by cost center (see metadata.BurstUpdate).
+	// selectors holds the number by which a burst calls each update in its module, by cost center (see
+	// metadata.BurstUpdate).
 	selectors []uint64
 
-	// These describe the running burst.
-	live      *fsm.Burst
-	release   *Release
-	from      Position
-	checkFuel uint64 // the allowance of all invariants together
-	maxFuel   uint64
-	checks    uint64 // how often the invariants have held
+	// live is the transaction of the running burst.
+	live *fsm.Burst
+	// release is the release that the burst calls.
+	release *Release
+	// from is the Runner's position at Begin.
+	from Position
+	// checkFuel is the sum of the allowances of all invariants.
+	checkFuel uint64
+	// maxFuel limits the fuel of any step.
+	maxFuel uint64
+	// checks counts the steps of the running burst after which the invariants have held.
+	checks uint64
 }
 
-// burstStep is a step with the calls that had succeeded before it.
+// burstStep is a step of a burst.
 type burstStep struct {
 	sequence.Step
+	// earlier lists the calls that had succeeded before the step. Its references can name their replies.
 	earlier *value.Call
 }
 
@@ -71,7 +84,8 @@ func (r *Runner) NewBurster() *Burster {
 }
 
 // Begin begins a burst of a's updates at the current state. It returns false if a does not run the version under test,
-// or if that has no bursts: it is no Go package, or an earlier release has built it.
+// if calls between canisters are outstanding, or if the module cannot run bursts: it is no Go package, or an earlier
+// release of Lockstep has built it.
 func (b *Burster) Begin(a *App) (ok bool, err error) {
 	r := b.r
 	c := r.Named(a.Name)
@@ -111,13 +125,14 @@ func (b *Burster) Call(m *Method, s sequence.Step) error {
 		return nil
 	}
 
-	call := fsm.BurstCall{Word: b.selectors[m.Center], Arg: arg, Caller: s.Caller, MaxFuel: b.checkFuel + b.allowance(m)}
+	call := fsm.BurstCall{Word: b.selectors[m.Center], Arg: arg, Caller: s.Caller,
+		MaxFuel: b.checkFuel + b.allowance(m)}
 	result, err := b.step(s, call)
 	if err != nil || b.Stop != "" {
 		return err
 	}
 
-	// This is how Stats.answered counts, without its tallies of errors.
+	// Count the result as Stats.recordResult does, without its tallies of errors.
 	b.Calls[m.Center]++
 	parts := r.Stats.Messages.Decode(result.Reply).Parts
 	if callresult.Of(result.Status.String(), result.Reply, parts) != callresult.Succeeded {
@@ -140,7 +155,7 @@ func (b *Burster) Wait(s sequence.Step) error {
 	return err
 }
 
-// step makes a call that ends with a check of the invariants.
+// step makes a call that ends with a check of the invariants, and counts the step if it passes.
 func (b *Burster) step(s sequence.Step, call fsm.BurstCall) (fsm.Result, error) {
 	result, err := b.call(s, call)
 	if err == nil && b.Stop == "" {
@@ -163,7 +178,9 @@ func (b *Burster) call(s sequence.Step, call fsm.BurstCall) (fsm.Result, error) 
 
 	if result.Status == fsm.StatusTrapped || result.Status == fsm.StatusOutOfFuel {
 		b.Stop = s.Canister + "." + s.Method + ": " + r.Stats.Masked(result.Text)
-		r.Stats.missingFunction = cmp.Or(r.Stats.missingFunction, callresult.Missing(result.Text)) // a replay may not reach it
+
+		// A replay of the steps may not reach the missing function again.
+		r.Stats.missingFunction = cmp.Or(r.Stats.missingFunction, callresult.Missing(result.Text))
 	}
 	return result, err
 }
@@ -187,8 +204,8 @@ func (b *Burster) End(o canister.Observer) (err error) {
 	return err
 }
 
-// Steps returns the steps of the burst that has just ended, for Runner.Apply. They refer to earlier replies, since the
-// invariants may have used up random numbers, and so have changed the IDs that the program issued.
+// Steps returns the steps of the burst that has just ended, for Runner.Apply. The steps name IDs by references to
+// earlier replies, since Apply may see other IDs: in a burst, the invariants may have used up random numbers.
 func (b *Burster) Steps() []sequence.Step {
 	r := b.r
 	steps := make([]sequence.Step, len(b.steps))
@@ -207,8 +224,9 @@ func (b *Burster) countChecks(properties []*Method, n uint64) {
 	}
 }
 
-// AddCounts adds the steps of the bursts and their checks of properties to a result. It must follow Target.Summarize:
-// checks in small states must not outweigh those that got no answer in large ones.
+// AddCounts adds the steps of the bursts and their checks of properties to a result. It must follow Target.Summarize,
+// so that the verdict does not count them: checks in small states must not outweigh those that got no answer in large
+// states.
 func (b *Burster) AddCounts(r *Result) {
 	r.BurstSteps += b.Executed
 	for _, c := range r.Canisters {

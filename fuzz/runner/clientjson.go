@@ -10,7 +10,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// addJSON gives the methods of a Go package their descriptions from section, which may be empty.
+// Real clients of a Go package send JSON, which differs from Candid: some values, such as NaN, cannot be written in it.
+// This file translates a search's calls into JSON, and reports the results that JSON cannot encode.
+
+// addJSON sets Method.JSON for the methods of a Go package. section is the module's clientjson.Section, and may be
+// empty.
 func (r *Release) addJSON(section []byte) {
 	described := clientjson.Load(section)
 	for _, m := range r.ByName {
@@ -21,7 +25,7 @@ func (r *Release) addJSON(section []byte) {
 	}
 }
 
-// Repaired returns a generated argument of m without the values that JSON lacks.
+// Repaired returns a generated argument of m in which the values that JSON cannot express are replaced.
 func (m *Method) Repaired(arg []byte) []byte {
 	if m.IsCommand() || len(m.Args) > 0 {
 		return arg
@@ -29,8 +33,8 @@ func (m *Method) Repaired(arg []byte) []byte {
 	return m.JSON.Repair(arg)
 }
 
-// Translate returns an argument of m in JSON, varied if vary is set. The result is zero if JSON makes no difference to
-// m, and has no JSON if that would change a prescribed argument.
+// Translate returns an argument of m in JSON, varied if vary is set. The result is zero if a call of m in JSON cannot
+// differ from one in Candid. Its JSON is nil if the translation would alter an argument that Config.Calls prescribes.
 func (m *Method) Translate(w *clientjson.Writer, arg []byte, vary bool) clientjson.Argument {
 	message, fits := m.message(arg)
 	switch isPrescribed := len(m.Args) > 0; {
@@ -47,7 +51,8 @@ func (m *Method) Translate(w *clientjson.Writer, arg []byte, vary bool) clientjs
 	return a
 }
 
-// messageOf returns the bytes that the canister receives for s, which is a call of m. ok is as in message.
+// messageOf returns the bytes that the canister receives for s, which is a call of m. ok is false if the argument does
+// not fit its kind of command.
 func (m *Method) messageOf(s *sequence.Step) (_ []byte, ok bool) {
 	if text := s.Translated(); text != nil {
 		return text, true
@@ -55,8 +60,9 @@ func (m *Method) messageOf(s *sequence.Step) (_ []byte, ok bool) {
 	return m.message(s.Arg)
 }
 
-// countedAs returns the method whose counts get the answer to s, which is a call of m, and moves r.Watch there. The
-// translation of a command may have null in its place, so it counts like the other bytes of its exported method.
+// countedAs returns the method under which the result of s, a call of m, is counted, and points r.Watch at that method.
+// That is m, except for a command in JSON: its translation may have null in place of the command, so it counts for the
+// exported method, like any other bytes.
 func (r *Runner) countedAs(s *sequence.Step, m *Method) *Method {
 	if !m.IsCommand() || s.Translated() == nil {
 		return m
@@ -69,8 +75,8 @@ func (r *Runner) countedAs(s *sequence.Step, m *Method) *Method {
 	return exported
 }
 
-// marshalFailure returns the failure for a trap that json.Marshal has caused, or nil for any other. A call that a real
-// client has made still counts as a trap, since that client has seen one.
+// marshalFailure returns the failure for a trap that json.Marshal has caused, or nil for any other trap. It also
+// returns nil for a message that a real client has sent: that client has seen a trap, so the call counts as one.
 func (r *Runner) marshalFailure(c *fsm.ExploredCanister, at site, e executionEnd) *Counterexample {
 	_, why, found := strings.Cut(e.text, codec.MarshalTrap)
 	isClients := codec.IsJSON(e.message) && !codec.WantsTypedReply(e.message)
@@ -78,7 +84,8 @@ func (r *Runner) marshalFailure(c *fsm.ExploredCanister, at site, e executionEnd
 		return nil
 	}
 
-	// A method that has failed in one way is likely to fail in more, such as for NaN and +Inf.
+	// The key leaves out the reason, since a method that fails in one way is likely to fail in more, such as for NaN
+	// and +Inf.
 	return &Counterexample{Key: Key{sequence.ProblemJSONResult, r.groupOf(c.Name), at.key}, canister: c.Name,
 		subject: wording.Titled(at.text), Fuel: e.fuel,
 		reason: wording.Concat(wording.Words("fails for a JSON client, since json.Marshal refuses its result: "),

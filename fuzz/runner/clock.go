@@ -36,8 +36,8 @@ func hasDistantTimer(c fsm.ExploredCanister) bool {
 	return c.Life == fsm.Running && c.Timer > LastTime && c.Timer < math.MaxInt64
 }
 
-// abandonRest ends a rest whose timers need more time than the clock has left. The properties that are still false
-// count as unanswered.
+// abandonRest ends a rest whose timers need more time than the clock has left. The at_rest_* properties in failed,
+// which are still false, count as unanswered.
 func (r *Runner) abandonRest(failed []*Counterexample) error {
 	for _, f := range failed {
 		p := r.ReleaseOf(r.Named(f.canisterName())).ByName[f.detail]

@@ -12,11 +12,12 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// A Go method that decodes commands from bytes has a further Method for each kind of command (see package command).
-// A step names that Method and has its typed argument, so generating, mutating and shrinking know nothing of encodings.
-// Apply converts a call with bytes into such a step. It is encoded again for the state machine and for any output.
+// A Go method that decodes commands from bytes has a further Method for each kind of command, such as "apply set" (see
+// package command). A step names that Method and has a typed argument, so generating, mutating and shrinking know
+// nothing of encodings. Runner.Apply converts a call with bytes into such a step. The step is encoded again for the
+// state machine, and for any output.
 
-// validWeight is how many times as often a kind of command is sent as invalid bytes, or an unknown kind.
+// validWeight is how many times more often a valid kind of command is sent than invalid bytes, or than an unknown kind.
 const validWeight = 8
 
 // addCommands adds a Method for each kind of command. center returns the cost center of a method.
@@ -27,14 +28,17 @@ func (r *Release) addCommands(center func(name string) int) {
 	}
 
 	for _, m := range slices.Clone(r.Methods) {
+		// Ordinary methods are scaled too, so that each keeps the weight of a valid kind.
 		if !r.takesCommands(m) {
 			m.Weight *= validWeight
 			continue
 		}
 
+		// The exported method itself remains for invalid bytes, such as damaged commands.
 		m.Invalid = true
 		for _, form := range r.Commands[m.Name].Forms {
-			kind := &Method{Name: m.Name + " " + form.Name, Export: m.Name, Query: m.Query, Weight: m.Weight, form: form}
+			kind := &Method{Name: m.Name + " " + form.Name, Export: m.Name, Query: m.Query, Weight: m.Weight,
+				form: form}
 			kind.Canister, kind.Described, kind.Types = m.Canister, true, form.Types()
 			kind.Header, kind.Center = candid.Header(kind.Types), center(kind.Name)
 			if !form.Other {
@@ -58,7 +62,8 @@ func (r *Release) takesCommands(m *Method) bool {
 // IsCommand reports whether m is a kind of command.
 func (m *Method) IsCommand() bool { return m.form != nil }
 
-// Parsed returns valid texts for the parts of a command that the program parses.
+// Parsed returns valid sample texts for the fields of the command m that the program passes to a parser, by the fields'
+// types.
 func (m *Method) Parsed() map[*candid.Type][]string { return m.form.Samples() }
 
 // message returns the bytes that the canister receives for an argument of m. ok is false if arg does not fit a kind of
@@ -71,7 +76,8 @@ func (m *Method) message(arg []byte) (_ []byte, ok bool) {
 	return message, message != nil
 }
 
-// decodeStep turns a call whose bytes are a command into a call of that kind of command.
+// decodeStep turns a call whose bytes are a command into a call of that kind of command. It leaves any other step as it
+// is.
 func (r *Runner) decodeStep(s *sequence.Step) {
 	if s.Action != sequence.Call {
 		return
@@ -101,7 +107,8 @@ func (r *Runner) decodeStep(s *sequence.Step) {
 func (t *Target) Encoded(steps []sequence.Step) (encoded []sequence.Step) {
 	for s, running := range t.withReleases(steps) {
 		if a := t.App(s.Canister); a != nil && s.Action == sequence.Call {
-			other := a.First // it still runs if the upgrade was refused
+			// The step may name a method of the other release: the old one still runs if the upgrade was refused.
+			other := a.First
 			if running == a.First {
 				other = a.Last
 			}
@@ -173,6 +180,9 @@ func (a *App) countsOf(m *Method, total *Stats) NamedCounts {
 		n.add(&total.Centers[m.Center])
 		n.invalidPassed += total.Centers[m.Center].Passed()
 	}
+
+	// Passed calls with random or recorded bytes may have been skipped by the program, unless FindDecoded has shown
+	// that one of them was a command.
 	switch {
 	case n.decoded:
 		n.invalidPassed = 0
@@ -184,7 +194,7 @@ func (a *App) countsOf(m *Method, total *Stats) NamedCounts {
 	return n
 }
 
-// describeErrors completes n, which counts calls of m.
+// describeErrors sets the texts about failed calls in n, which holds the counts of m.
 func (a *App) describeErrors(m *Method, n *NamedCounts) {
 	n.refusal = a.summarizeRefusals(m, &n.Counts)
 	n.Why, n.Errors = display.OneLine(display.Shortened(n.Why)), n.errors.mostCommon(m, a.Interface)
@@ -207,7 +217,7 @@ func (r *Result) failingCommands() string {
 	return fmt.Sprintf("%d of %d kinds of command never succeeded", never, all) + r.missedKindsClause()
 }
 
-// failingCommands returns the kinds of commands that never succeeded, although others of the method did. It returns
+// failingCommands returns the kinds of command that never succeeded, although other calls of the method did. It returns
 // none if only the user's own commands succeeded, since their kinds are not known.
 func (n *NamedCounts) failingCommands() []NamedCounts {
 	if n.Succeeded == 0 || !n.countsKinds() {
@@ -230,7 +240,8 @@ func (r *Runner) ReplyFacts(reply []byte) []value.Fact {
 	return facts
 }
 
-// encodedValues returns a message with the values that a reply has in JSON, if the application may have such replies.
+// encodedValues returns a Candid message with the values that a reply holds as JSON text. It returns nil if no method
+// of the application can have such replies.
 func (r *Runner) encodedValues(reply []byte) []byte {
 	if !slices.ContainsFunc(r.Apps, func(a *App) bool { return len(a.Last.Commands) > 0 || a.Last.repliesInJSON }) {
 		return nil

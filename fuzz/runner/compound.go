@@ -12,17 +12,21 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
+// A compound step consists of many simple ones: a repeated call, an upgrade, or a rest, which completes all calls and
+// runs the timers before the at_rest_* properties are checked.
+
 const (
 	// MaxDrain limits the requests and responses that one call of Runner.drain delivers.
 	MaxDrain = 5000
 	// maxTimerRounds is how often Runner.rest runs the timers, at most, while it waits for a false at_rest_* property
-	// to become true. After that the property counts as violated. After eagerTimerRounds runs, the time between runs
-	// doubles each time, up to maxTimerGap, so that a frequent timer does not keep a distant deadline from being
-	// reached.
-	maxTimerRounds   = 1000
+	// to become true. After that the property counts as violated.
+	maxTimerRounds = 1000
+	// eagerTimerRounds is the number of those runs that happen as soon as a timer is due. After them, the time between
+	// runs doubles each time, so that a frequent timer does not keep a distant deadline from being reached.
 	eagerTimerRounds = 32
-	maxTimerGap      = 30 * 24 * time.Hour
-	// maxRestTime is about the time that these rounds give a frequent timer.
+	// maxTimerGap limits that doubling.
+	maxTimerGap = 30 * 24 * time.Hour
+	// maxRestTime is about the simulated time that maxTimerRounds give a frequent timer.
 	maxRestTime = maxTimerRounds * maxTimerGap
 )
 
@@ -39,8 +43,7 @@ func (r *Runner) applyCompound(s *sequence.Step) error {
 	return r.repeat(s)
 }
 
-// applyPart applies s as one part of a compound step, which is a step that consists of several simple ones: a repeated call,
-// an upgrade, or the draining of pending calls and timers. A part that does not apply to the current state is skipped
+// applyPart applies s as one part of a compound step. A part that does not apply to the current state is skipped
 // without an error.
 func (r *Runner) applyPart(s sequence.Step, apply func(*sequence.Step) error) error {
 	if r.Expand {
@@ -107,17 +110,20 @@ func (r *Runner) repeat(s *sequence.Step) error {
 	if release := r.ReleaseOf(c); release == nil || release.ByName[s.Method] == nil || c.Life != fsm.Running {
 		return ErrSkipped
 	}
+
 	once, watch := *s, r.watchMemory(s)
 	once.Times, s.Inert = 0, false
 	for i := range s.Times {
 		refused := r.Refused
 		err := r.applyPart(once, r.applySimple)
-		if r.Refused > refused { // a replay would make the calls
+		if r.Refused > refused { // drop the whole step, since a replay would make the skipped calls
 			return ErrSkipped
 		}
 		if err == nil {
 			err = r.drainAll()
 		}
+
+		// Only the latest calls are remembered, since a step may have very many repetitions.
 		if r.issued = r.issued[max(0, len(r.issued)-MaxDrain):]; err != nil {
 			s.Times = i + 1
 			return err
@@ -135,6 +141,7 @@ func (r *Runner) upgrade(s *sequence.Step) error {
 	if c := r.Named(s.Canister); a == nil || c == nil || len(c.Controllers) == 0 {
 		return ErrSkipped
 	}
+
 	if err := r.applyPart(sequence.Step{Action: sequence.Start, Canister: a.Name}, r.applySimple); err != nil {
 		return err
 	}
@@ -142,9 +149,13 @@ func (r *Runner) upgrade(s *sequence.Step) error {
 	if err := r.drain(idle); err != nil {
 		return err
 	}
+
+	// The calls that were drained may have deleted the canister, or removed its controllers.
 	if c := r.Named(a.Name); c == nil || len(c.Controllers) == 0 {
 		return nil
 	}
+
+	// again is set if the upgrade from the old release is over, so that the new one is upgraded to itself.
 	again := a.First != a.Last && r.ReleaseOf(r.Named(a.Name)) == a.Last
 	result, err := r.upgradeAndCompare(a)
 	if err != nil {
@@ -152,6 +163,7 @@ func (r *Runner) upgrade(s *sequence.Step) error {
 	}
 	r.Stats.upgraded(a, &result)
 	r.narrator.upgraded(a, &result)
+
 	c := r.Named(a.Name)
 	if result.Status == fsm.StatusTrapped || result.Status == fsm.StatusOutOfFuel {
 		f := &Counterexample{Key: Key{sequence.ProblemUpgrade, a.Name, ""}, subject: a.upgradeSubject(),
@@ -170,6 +182,7 @@ func (r *Runner) upgrade(s *sequence.Step) error {
 		r.report(&Counterexample{Key: Key{sequence.ProblemFuel, a.Name, "upgrade"}, subject: a.upgradeSubject(),
 			reason: wording.Format("uses %d of its %d units of fuel", result.Fuel, c.InstallFuel), Fuel: result.Fuel})
 	}
+
 	r.changed = append(r.changed, c.ID)
 	return r.finishStep(s)
 }
@@ -179,15 +192,16 @@ func (a *App) upgradeSubject() wording.Text { return wording.Verbatim("the upgra
 // outOfFuelReason begins the reason of an upgrade that has run out of fuel.
 const outOfFuelReason = "runs out of fuel: "
 
-// A refused upgrade has this method in its key, and this beginning of its reason.
 const (
+	// refusedUpgrade is the detail in the key of a refused upgrade.
 	refusedUpgrade = "upgrade refused"
-	refusedReason  = "is refused: "
+	// refusedReason begins the reason of a refused upgrade.
+	refusedReason = "is refused: "
 )
 
-// isUnrequestedRefusal reports whether a Go package has refused an upgrade that the search chose by itself. That is only a
-// warning: the state is kept, and the user may never upgrade. again is set if the upgrade from an older version is
-// over.
+// isUnrequestedRefusal reports whether a Go package has refused an upgrade that the search chose by itself. That is
+// only a warning: the state is kept, and the user may never upgrade. again is set if the upgrade from an older version
+// is over.
 func (r *Runner) isUnrequestedRefusal(a *App, again bool, result *fsm.Result) bool {
 	asked := a.Old != nil && !again || a.UpgradeArg != nil || r.upgradeAsked
 	return !asked && a.IsGoPackage() && result.Status == fsm.StatusTrapped && gobuild.IsRefusal(result.Text)
@@ -226,11 +240,13 @@ func (r *Runner) upgradeAndCompare(a *App) (result fsm.Result, err error) {
 	return result, r.compareFields(a, memory, result.Fuel)
 }
 
+// stopAndUpgrade stops a, upgrades it to the module under test, and starts it again.
 func (r *Runner) stopAndUpgrade(a *App) (result fsm.Result, err error) {
 	msg := fsm.Message{Kind: fsm.KindUpgrade, Module: a.Wasm, Arg: a.UpgradeArg}
 	if msg.Arg == nil {
 		msg.Arg = a.Arg
 	}
+
 	if _, err := r.sendLifecycle(r.Named(a.Name), fsm.Message{Kind: fsm.KindStop}, 0); err != nil {
 		return result, err
 	}
@@ -243,6 +259,8 @@ func (r *Runner) stopAndUpgrade(a *App) (result fsm.Result, err error) {
 	if err != nil && !errors.Is(err, ErrCutShort) {
 		return result, err
 	}
+
+	// The canister is started again even if the upgrade was cut short.
 	_, startErr := r.sendLifecycle(r.Named(a.Name), fsm.Message{Kind: fsm.KindStart}, 0)
 	if startErr != nil {
 		return result, startErr
@@ -282,6 +300,8 @@ func (r *Runner) rest() error {
 		if round >= eagerTimerRounds {
 			wait, gap = max(wait, gap), min(2*gap, maxTimerGap)
 		}
+
+		// The clock ends if the next timer is due after LastTime.
 		clockEnds := more && !r.CanWait(wait) || !more && slices.ContainsFunc(r.Canisters, hasDistantTimer)
 
 		// A yearly timer reaches the end of the clock before its last round, but has had as long as a frequent one.

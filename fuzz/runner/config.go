@@ -26,17 +26,20 @@ type Config struct {
 	Calls []workload.Call
 	// Messages seed the search: they run first, in this order.
 	Messages []workload.Message
-	// Off lists the faults that are not injected. SelfCalls allows faults in a canister's calls to itself.
-	Off       sequence.Set[sequence.Fault]
+	// Off lists the faults that are not injected.
+	Off sequence.Set[sequence.Fault]
+	// SelfCalls allows faults in a canister's calls to itself.
 	SelfCalls bool
 	// FailOn lists the warnings that count as violations.
 	FailOn sequence.Set[sequence.Problem]
-	// PreferFSM is set if only ProblemSnapshots has selected a raft.FSM. The file of a failure then names that too.
+	// PreferFSM is set if a package's raft.FSM is the program only because ProblemSnapshots was named. The saved
+	// sequence of any failure then names that problem too, so that its replay selects the same program.
 	PreferFSM bool
 
 	// Start is the time of the first installation, in nanoseconds since 1970. 0 means a fixed time.
 	Start int64
-	// Private is as in record.Options, for the stories of failures.
+	// Private keeps the program's fields and log lines out of the stories of failures, unless it is "". It is the note
+	// that says so (see record.Options).
 	Private string
 
 	// Cache is the folder of compiled modules; "" for none.

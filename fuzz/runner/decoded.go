@@ -14,15 +14,16 @@ import (
 )
 
 // Many state machines skip an entry that they cannot decode, and return no error. So a successful call with bytes that
-// Lockstep has not encoded may or may not have been a command. An experiment tells: the call is repeated in the same
-// state with noise in place of its bytes. It was a command if the program refuses the noise, or does something else
-// with it.
+// Lockstep has not encoded may or may not have been a command. An experiment decides that: the call is repeated in the
+// same state with noise, that is random bytes, in place of its own. It was a command if the program refuses the noise,
+// or does something else with it.
 
 const (
-	// noiseTrials is the number of repetitions of a call.
+	// noiseTrials is the number of repetitions of a call with noise.
 	noiseTrials = 6
-	// decodingWork limits the experiments for one method, and comparisonWork is the cost of comparing two states.
-	decodingWork   = 4_000_000_000
+	// decodingWork limits the work of the experiments for one method.
+	decodingWork = 4_000_000_000
+	// comparisonWork is the work of comparing two states.
 	comparisonWork = 200_000
 )
 
@@ -37,13 +38,13 @@ func (r *Release) takesUnknownCommands(m *Method) bool {
 
 // Samples are sequences that a search has run, from the initial state.
 type Samples struct {
-	// Given are the user's own, such as a workload.
+	// Given holds the user's own sequences, such as a workload.
 	Given     [][]sequence.Step
 	Generated []*sequence.Trace
 }
 
-// FindDecoded looks for a command among the samples, for each update that has succeeded only with bytes that may be
-// none. It records the results in total.
+// FindDecoded runs the experiment for each update whose only successful calls had bytes that may be no command. It
+// records in total whether one of the calls among the samples was a command.
 func (t *Target) FindDecoded(cfg fsm.Config, total *Stats, samples Samples) error {
 	for _, a := range t.Apps {
 		for _, m := range a.Last.Methods {
@@ -74,16 +75,19 @@ type experiment struct {
 	app    *App
 	method *Method
 	noise  *rand.Rand
-	// tried has the calls that were repeated already, since generated sequences share their beginnings.
+	// tried holds the calls that were repeated already, since generated sequences share their beginnings.
 	tried map[*sequence.Trace]bool
-	// kept has the states before and after the current call.
+	// kept holds the saved states before and after the current call, so that their pages are not freed.
 	kept []fsm.SavedState
-	// opened has a state of each release, from which others are opened quickly.
+	// opened caches one opened state of each release, from which others are opened quickly.
 	opened map[*Release]*gostate.State
 
+	// decoded is set once a call has turned out to be a command.
 	decoded bool
 }
 
+// trySamples tries the given sequences and then the generated ones, until it finds a command or has used up
+// decodingWork.
 func (e *experiment) trySamples(samples Samples) error {
 	var traces []*sequence.Trace
 	for _, steps := range samples.Given {
@@ -111,6 +115,7 @@ func (e *experiment) trySamples(samples Samples) error {
 	return nil
 }
 
+// trySequence applies a sequence from the initial state, and tests each call of the method that was not tried before.
 func (e *experiment) trySequence(trace *sequence.Trace) error {
 	var prefixes []*sequence.Trace
 	for t := trace; t != nil; t = t.Before {
@@ -134,7 +139,8 @@ func (e *experiment) trySequence(trace *sequence.Trace) error {
 	return nil
 }
 
-// tryCall applies the call s once, and sets e.decoded if it was a command.
+// tryCall applies the call s, repeats it with noise from the same state, and sets e.decoded if it was a command. Unless
+// it was, the runner ends in the state after s.
 func (e *experiment) tryCall(s sequence.Step) error {
 	e.Resolve(&s)
 	s.References = nil
@@ -150,6 +156,8 @@ func (e *experiment) tryCall(s sequence.Step) error {
 	after := e.Save()
 	e.kept = append(e.kept, after.Machine)
 
+	// The call was a command if the noise fails or has another effect in all trials. In an ordinary package, one
+	// trial with another effect is enough.
 	unlike := 0
 	for range noiseTrials {
 		if err := e.Restore(&before); err != nil {
@@ -163,7 +171,7 @@ func (e *experiment) tryCall(s sequence.Step) error {
 		case other == nil:
 			unlike++
 		case !e.differ(original, other):
-		case e.app.FSM != nil: // one difference may show that the noise was a command, and twins need a real one
+		case e.app.FSM != nil: // the noise itself may have been a command, and twins need a real one
 			unlike++
 		default:
 			e.decoded = true
@@ -179,7 +187,7 @@ func (e *experiment) tryCall(s sequence.Step) error {
 func (e *experiment) withNoise(arg []byte) []byte {
 	parts, err := candid.Parts(nil, arg)
 	if err != nil {
-		return nil // a call in JSON is the user's own, and counts because the program refuses this
+		return nil // a call in JSON is the user's own; the program refuses nil, so it counts as a command
 	}
 
 	arg = bytes.Clone(arg)
@@ -202,8 +210,9 @@ func (e *experiment) withNoise(arg []byte) []byte {
 
 // effect is what a successful call has done.
 type effect struct {
-	// reply is nil if it has a text, which may only explain why the bytes were skipped.
-	reply  []byte
+	// reply is nil if the reply contains a text, which may only explain why the bytes were skipped.
+	reply []byte
+	// memory is the program's memory after the call.
 	memory gostate.Memory
 }
 

@@ -18,7 +18,8 @@ func (t *Target) IsViolation(f *Counterexample) bool {
 	return f.isDefect || t.Config.IsViolation(f.Problem)
 }
 
-// markDefect makes f a defect. It gets another key than the warnings of its problem, so shrinking keeps it one.
+// markDefect makes f a defect with the given finding. f gets a key that no warning of its problem has, so shrinking
+// cannot turn it into a warning. place is the line of the defect, or "".
 func (f *Counterexample) markDefect(finding accept.Finding, place string) {
 	f.isDefect = true
 	f.detail = finding.String() + " at " + place
@@ -26,7 +27,8 @@ func (f *Counterexample) markDefect(finding accept.Finding, place string) {
 	f.cause = place
 }
 
-// judgeTrap marks f, which is the trap e, if it shows a defect. It reports whether a directive accepts that defect.
+// judgeTrap marks f, the failure for the trap e, if it shows a defect. It reports whether a directive accepts that
+// defect.
 func (r *Runner) judgeTrap(f *Counterexample, e executionEnd) (isAccepted bool) {
 	// The defects of an older release are not those of the one under test.
 	a := r.App(f.canister)
@@ -38,10 +40,12 @@ func (r *Runner) judgeTrap(f *Counterexample, e executionEnd) (isAccepted bool) 
 		return trap.IsAccepted
 	}
 
+	// A nil dereference stays a warning if the search has generated a nil pointer, which clients may never send.
 	if trap.IsNilDereference {
 		generated, given := r.nilArguments(a, e)
 		if generated {
-			// With these, Result.Arrange drops the warning if its line also fails without such a pointer.
+			// The finding and the cause let Result.Arrange drop the warning if its line also fails without such a
+			// pointer.
 			f.findings, f.cause = []accept.Finding{trap.Finding}, trap.Place
 			f.FollowsGeneratedNil = true
 			return false
@@ -52,8 +56,9 @@ func (r *Runner) judgeTrap(f *Counterexample, e executionEnd) (isAccepted bool) 
 	return false
 }
 
-// nilArguments reports whether a has received a nil pointer, up to the call that has ended in e. Nothing shows whether
-// the program has stored one, so every earlier update counts.
+// nilArguments reports whether a has received a generated nil pointer, and whether it has received a given one, up to
+// the call that has ended in e. It is unknown whether the program has stored such a pointer, so the argument of New and
+// of every earlier update counts.
 func (r *Runner) nilArguments(a *App, e executionEnd) (generated, given bool) {
 	note := func(release *Release, m *Method, message []byte) {
 		if release.rules.HasNil(m.Export, message) {
@@ -77,7 +82,8 @@ func (r *Runner) nilArguments(a *App, e executionEnd) (generated, given bool) {
 	return generated, given
 }
 
-// withReleases returns each step of a sequence with the release that its canister runs then, or nil if that is no App.
+// withReleases yields each step of a sequence with the release that its canister runs at that step, if all upgrades
+// succeed. The release is nil for a canister that is not among t.Apps.
 func (t *Target) withReleases(steps []sequence.Step) iter.Seq2[sequence.Step, *Release] {
 	return func(yield func(sequence.Step, *Release) bool) {
 		running := map[string]*Release{}
@@ -106,8 +112,8 @@ func (r *Release) calledBy(s *sequence.Step) *Method {
 // maxFilled limits the nil pointers that WithoutNil replaces in one argument. A recursive type always has another.
 const maxFilled = 32
 
-// WithoutNil returns the steps with other values in place of their generated nil pointers, and without the calls for
-// which that fails. fill returns an argument of m whose first nil pointer, which is at p, points to a value.
+// WithoutNil returns the steps with values in place of their generated nil pointers. It drops the calls for which that
+// fails. fill returns a copy of an argument of m in which the nil pointer at p points to a value.
 func (t *Target) WithoutNil(steps []sequence.Step, fill func(m *Method, arg []byte, p *candid.Part) []byte) (
 	kept []sequence.Step) {
 	for s, release := range t.withReleases(steps) {
@@ -134,10 +140,11 @@ func (t *Target) WithoutNil(steps []sequence.Step, fill func(m *Method, arg []by
 	return kept
 }
 
-// savedFailOn returns the option with which the saved sequence of f fails in a replay.
+// savedFailOn returns the problems that the saved sequence of f must name, so that its replay fails.
 func (t *Target) savedFailOn(f *Counterexample) sequence.Set[sequence.Problem] {
-	// A fix may turn a runtime error into a panic of the program's own, and the replay must then hold. But a replay
-	// takes every nil pointer for a generated one.
+	// A defect fails its replay anyway, and must not name its problem: a fix may turn a runtime error into a panic of
+	// the program's own, and the replay must then hold. The exception is a defect after a given nil pointer, since a
+	// replay takes every nil pointer for a generated one.
 	failsAnyway := f.isDefect && !f.followsGivenNil && !t.Config.FailOn.Has(f.Problem)
 	if failsAnyway || !slices.Contains(sequence.Warnings, f.Problem) {
 		return nil

@@ -14,22 +14,36 @@
 // decoded.go tests whether a program has decoded the bytes of its successful calls, or skipped them.
 // raftfsm.go, entries.go, kinds.go and getters.go have the defaults, the counts and the verdict of a raft.FSM.
 // defects.go decides which warnings about an ordinary Go package are violations.
-// clientjson.go has what calls in JSON need: their translation, and the failure of a result that JSON lacks.
+// clientjson.go translates calls into JSON, and reports a result that JSON cannot encode.
 // unmarshalers.go finds the values that an unmarshaler refuses.
 // burst.go runs many updates of a Go program in one transaction, and judges nothing.
-// reference.go ties the IDs in a call to the replies that issued them. story.go describes the failure of a Go program for package story.
+// reference.go ties the IDs in a call to the replies that issued them.
+// story.go describes the failure of a Go program for package story.
 // setup.go creates every engine and machine, and compiles the modules. environment.go has the answers to outcalls, and
 // the canisters that the application creates. functions.go and lines.go turn coverage into functions and source lines.
 //
 // A Runner's user steers it with callbacks: Wanted and Warn receive failures, Ended and SkipsChecks limit the work, and
 // Kept names the saved states that are still needed.
 //
+// # Terms
+//
+//   - Work is a deterministic estimate of CPU time, in units of fuel.
+//   - A cost center is the index under which work and results are counted for one method, property or other activity.
+//   - A release is one version of a canister's module.
+//   - A rest is the step that completes all calls, runs the timers, and checks the at_rest_* properties.
+//   - A kind of command is one case of the commands that a method decodes from bytes, such as "set" or "delete". Its
+//     form is the encoding that the build has inferred for it.
+//   - An argument is given if it comes from the user's tests, flags or files, and otherwise generated.
+//   - A refusal is a reply that seems to deny a call, such as false or an error message.
+//   - A field difference is a finding that is only a differing field of a raft.FSM.
+//   - A native run is the native judge's pass after the search of a module.
+//
 // # Invariants
 //
 //   - A step does only what the Internet Computer's specification allows. Requests from one canister to another run in
 //     order. Responses have no order. Any request may be rejected, and a bounded-wait call may time out at any time.
 //   - An execution that is cut short has no outcome. It is undone, and never judged.
-//   - Budgets count "work", a deterministic estimate of CPU time in units of fuel, and never read a clock.
+//   - Budgets count work, and never read a clock.
 //
 // # Goroutines
 //

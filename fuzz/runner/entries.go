@@ -18,14 +18,16 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// The Apply of a raft.FSM returns any value, and often nil whatever has happened. So the result of an entry is also
-// read from the blocks of source that it has run. kinds.go draws the verdict from these counts.
+// The Apply of a raft.FSM may return any value, and often returns nil whatever has happened. So this file also infers
+// the result of an entry from coverage: which branch of Apply it has entered, and whether it has run a block that
+// rejects entries. kinds.go derives the verdict from these counts.
 
-// dispatch describes the Apply of a raft.FSM.
+// dispatch describes the branches of a raft.FSM's Apply, of which each applies one kind of command.
 type dispatch struct {
 	metadata.Dispatch
-	// all has Branches and then Widest. centers has a cost center for each, which only counts.
-	all     []metadata.Branch
+	// all holds Branches, followed by Widest.
+	all []metadata.Branch
+	// centers holds a cost center for each branch in all. These centers count results, and get no work.
 	centers []int
 }
 
@@ -43,20 +45,24 @@ func (t *Target) addDispatch(a *App) {
 	}
 }
 
-// entryObserver records the way of the current entry through Apply.
+// entryObserver reads from the coverage counters which blocks of Apply the current entry has run.
 type entryObserver struct {
 	// next observes the same executions afterwards, and clears their counters.
 	next canister.Observer
-	// edges maps the blocks of each module to their edges.
+	// edges maps the IDs of each module's source blocks to the indexes of their coverage counters.
 	edges map[*canister.Module]map[int]int
 
-	// current is nil except during an entry. entered has the centers of its branches.
-	current  *dispatch
+	// current describes the Apply that is running. It is nil except during an entry.
+	current *dispatch
+	// observed is set if the entry has run in a module with counters for its blocks.
 	observed bool
-	entered  []int
+	// entered holds the cost centers of the branches that the entry has entered.
+	entered []int
+	// rejected is set if the entry has run one of the blocks in Dispatch.Rejections.
 	rejected bool
 }
 
+// begin forgets the previous entry. d is nil if no entry follows.
 func (o *entryObserver) begin(d *dispatch) {
 	*o = entryObserver{next: o.next, edges: o.edges, current: d, entered: o.entered[:0]}
 }
@@ -94,14 +100,15 @@ func (o *entryObserver) edgesOf(m *canister.Module) map[int]int {
 	return o.edges[m]
 }
 
-// recordUpdateResult is like answered for an update that has received arg. It also counts an entry in its branches.
+// recordUpdateResult is like recordResult for an update that has received arg. It also counts an entry of a raft.FSM in
+// the branches that it has entered.
 func (r *Runner) recordUpdateResult(m *Method, arg []byte, result *fsm.Result) bool {
 	if m.dispatch == nil {
 		return r.recordResult(m.Center, result)
 	}
 
-	s, way := r.Stats, r.entries
-	s.rejected = way.rejected || isFailureReply(result.Reply, s.Messages.Decode(result.Reply).Parts)
+	s, entry := r.Stats, r.entries
+	s.rejected = entry.rejected || isFailureReply(result.Reply, s.Messages.Decode(result.Reply).Parts)
 	defer func() { s.rejected = false }()
 
 	counts := &s.Centers[m.Center]
@@ -109,28 +116,31 @@ func (r *Runner) recordUpdateResult(m *Method, arg []byte, result *fsm.Result) b
 	passed := r.recordResult(m.Center, result)
 	succeeded := counts.Succeeded > before
 
-	counts.branchesRecorded = counts.branchesRecorded || way.observed
-	for _, center := range way.entered {
+	counts.branchesRecorded = counts.branchesRecorded || entry.observed
+	for _, center := range entry.entered {
 		s.tally(center, result)
 		if succeeded && m.form != nil && !m.form.Other {
 			s.Centers[center].formSucceeded = true
 		}
 	}
 
+	// Bytes without a form that have succeeded are probably a real command (see isProbablyInvalid).
 	if succeeded && m.form == nil && len(r.succeededEntries) < maxSucceededEntries {
 		r.succeededEntries[maphash.Bytes(entryHashSeed, arg)] = true
 	}
 	return passed
 }
 
-// isFailureReply reports whether Apply has returned false, the text of an error, or a struct that reports one.
+// isFailureReply reports whether the reply of Apply, which has its result as JSON text, is false, the text of an error,
+// or a struct with a field that reports an error.
 func isFailureReply(reply []byte, parts []candid.Part) bool {
 	if len(parts) != 2 || parts[1].Type.Kind != candid.Text {
 		return false
 	}
 	text := value.Contents(value.Text, reply[parts[1].Start:parts[1].End])
 	if !bytes.HasPrefix(text, []byte("{")) {
-		return string(text) == "false" || bytes.HasPrefix(text, []byte(`"`)) && isShortText(reply, parts[1], callresult.ErrorText)
+		return string(text) == "false" ||
+			bytes.HasPrefix(text, []byte(`"`)) && isShortText(reply, parts[1], callresult.ErrorText)
 	}
 
 	var fields map[string]json.RawMessage
@@ -143,13 +153,13 @@ func isFailureReply(reply []byte, parts []candid.Part) bool {
 	return false
 }
 
-// maxSucceededEntries limits Runner.accepted.
+// maxSucceededEntries limits the size of Runner.succeededEntries.
 const maxSucceededEntries = 1 << 16
 
 var entryHashSeed = maphash.MakeSeed()
 
-// isProbablyInvalid reports whether arg is an entry for a raft.FSM that is probably no command: it has no inferred form, and has
-// never succeeded. Many machines panic on such an entry by design, since it means a corrupt log.
+// isProbablyInvalid reports whether arg is an entry for a raft.FSM that is probably no command: it has no inferred
+// form, and has never succeeded. Many machines panic on such an entry by design, since it means a corrupt log.
 func (r *Runner) isProbablyInvalid(m *Method, arg []byte) bool {
 	if !m.IsInvalid() && !r.App(m.Canister).Last.takesUnknownCommands(m) {
 		return false
@@ -157,15 +167,17 @@ func (r *Runner) isProbablyInvalid(m *Method, arg []byte) bool {
 	return !r.succeededEntries[maphash.Bytes(entryHashSeed, arg)]
 }
 
-// maxPanickingKinds limits Runner.panicking.
+// maxPanickingKinds limits the length of Runner.panickingKinds.
 const maxPanickingKinds = 2
 
-// excusesPanic reports whether a panic of the update m for arg is not reported. If many kinds of command only ever
-// panic, their inferred forms lack something. A few examples show that, and more would crowd out real warnings.
+// excusesPanic reports whether a panic of the update m for arg goes unreported, because it is an entry of a raft.FSM
+// that is probably invalid. m may be nil.
 func (r *Runner) excusesPanic(m *Method, arg []byte) bool {
 	if m == nil || m.dispatch == nil {
 		return false
 	}
+
+	// If the user has asked to fail on traps, only the entries that the search has made invalid are excused.
 	if r.Config.IsViolation(sequence.ProblemTrap) {
 		return r.App(m.Canister).isInvalidEntry(arg)
 	}
@@ -178,6 +190,8 @@ func (r *Runner) excusesPanic(m *Method, arg []byte) bool {
 		return r.isProbablyInvalid(m, arg)
 	}
 
+	// If many kinds of command only ever panic, their inferred forms lack something. A few examples show that, and more
+	// would crowd out real warnings.
 	hasPassed := func(kind *Method) bool { return r.Stats.Centers[kind.Center].Passed() > 0 }
 	r.panickingKinds = slices.DeleteFunc(r.panickingKinds, hasPassed)
 	if hasPassed(m) || slices.Contains(r.panickingKinds, m) {

@@ -23,7 +23,8 @@ func TestFailureReplies(t *testing.T) {
 }
 
 func TestOnlyAFewKindsThatAlwaysPanicGiveWarnings(t *testing.T) {
-	app := &App{Canister: &Canister{}, First: &Release{}, Last: &Release{}, givenEntries: map[string]bool{"recorded": true}}
+	app := &App{Canister: &Canister{}, First: &Release{}, Last: &Release{},
+		givenEntries: map[string]bool{"recorded": true}}
 	r := &Runner{Target: &Target{Centers: maxPanickingKinds + 1, Apps: []*App{app}}}
 	r.Stats = NewStats(r.Target)
 	r.Warn = func(*Counterexample) {}

@@ -11,17 +11,19 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// Entry is a log entry that a step gives to a raft.FSM.
+// Entry is a log entry that a step gives to a raft.FSM. Entries are a sequence's calls as Raft would deliver them.
 type Entry struct {
+	// Index is the log index that the module gives the entry.
 	Index uint64
 	Data  []byte
-	// At is the time of the virtual clock, apart from the time that timers have taken.
+	// At is the time of the virtual clock. It counts the sequence's waits, but not the time that timers have taken.
 	At time.Time
-	// IsGenerated is as in Target.IsGenerated.
+	// IsGenerated is set if the entry is not given (see Target.IsGenerated).
 	IsGenerated bool
-	// IsCommand is set if it has an inferred form of a known kind, or if the forms are unknown and it has succeeded.
+	// IsCommand is set if the entry has the inferred form of a known kind, or if the forms are unknown and it has
+	// succeeded.
 	IsCommand bool
-	// IsUndone is set if it has panicked. The next entry then has the same index.
+	// IsUndone is set if Apply has panicked. The next entry then has the same index.
 	IsUndone bool
 }
 
@@ -41,6 +43,8 @@ func (r *Runner) Entries(a *App, steps []sequence.Step, limit int) (entries []En
 		if s.Action != sequence.Call || s.Canister != a.Name || m == nil {
 			continue
 		}
+
+		// A call of SkipExport leaves a gap in the indexes, and is no entry itself.
 		if arg := bytes.TrimPrefix(s.Arg, m.Header); m.Export == metadata.SkipExport && len(arg) == 8 {
 			index = index.SkippedTo(binary.LittleEndian.Uint64(arg))
 		}
@@ -50,7 +54,8 @@ func (r *Runner) Entries(a *App, steps []sequence.Step, limit int) (entries []En
 
 		data, isKnown := m.entryData(s.Arg)
 		e := Entry{Data: data, At: now, IsGenerated: r.IsGenerated(s), IsUndone: s.Inert}
-		e.IsCommand = m.IsCommand() && !m.IsInvalid() || a.Last.takesUnknownCommands(m) && !r.isProbablyInvalid(m, s.Arg)
+		e.IsCommand = m.IsCommand() && !m.IsInvalid() ||
+			a.Last.takesUnknownCommands(m) && !r.isProbablyInvalid(m, s.Arg)
 		for range min(max(s.Times, 1), limit-len(entries)) {
 			e.Index = index.Next()
 			if isKnown {

@@ -16,12 +16,14 @@ import (
 type environment struct {
 	// Payments is indexed by cost center (see budget).
 	Payments []Payments
-	// answerWanted is the current step's choice among the answers to an outcall, and answerUsed that choice modulo
-	// their number.
-	answerWanted, answerUsed int
-	// createdReleases caches the results of createdRelease. createdMethods numbers the methods of their modules.
+	// answerWanted is the current step's choice among the answers to an outcall.
+	answerWanted int
+	// answerUsed is answerWanted modulo the number of answers.
+	answerUsed int
+	// createdReleases caches the results of createdRelease, by module and canister.
 	createdReleases map[moduleName]*Release
-	createdMethods  map[moduleName]int
+	// createdMethods numbers the methods of created canisters, by module and method. The number selects a cost center.
+	createdMethods map[moduleName]int
 }
 
 // Payments counts the calls of a method that had cycles attached, and the executions that accepted some of them.
@@ -49,6 +51,7 @@ const (
 
 // createdModules holds what a Target knows about the modules of the canisters that the application creates.
 type createdModules struct {
+	// firstCenter is the first of the createdCenters cost centers.
 	firstCenter int
 
 	mu sync.Mutex
@@ -83,11 +86,14 @@ func (r *Runner) createdRelease(c *fsm.ExploredCanister) *Release {
 	if r.createdReleases == nil {
 		r.createdReleases, r.createdMethods = map[moduleName]*Release{}, map[moduleName]int{}
 	}
+
 	m := &workload.Module{Hash: p.Hash, Updates: p.Updates, Queries: slices.Concat(p.Queries, p.CompositeQueries),
 		Interface: canister.Interface(p)}
 	if m.Interface != nil {
 		r.created.addNames(m.Interface)
 	}
+
+	// The number of cost centers is fixed, so these methods take the shared ones in turn.
 	created := r.releaseWithCenters(c.Name, m, func(export string) int {
 		n, known := r.createdMethods[moduleName{p.Hash, export}]
 		if !known {
@@ -122,6 +128,7 @@ func (r *Runner) Callable(yield func(*Method) bool) {
 				continue
 			}
 		}
+
 		if release := r.ReleaseOf(c); release != nil && c.Life == fsm.Running {
 			for _, m := range release.Methods {
 				if !yield(m) {

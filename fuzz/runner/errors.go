@@ -13,10 +13,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// maxErrorKinds limits the kinds of errors that are counted for a method, and shownErrors those in a Result.
 const (
+	// maxErrorKinds limits the kinds of errors that are counted for a method.
 	maxErrorKinds = 32
-	shownErrors   = 3
+	// shownErrors limits the kinds of errors that a Result has for a method.
+	shownErrors = 3
 )
 
 // ErrorCount is one kind of error of a method. Errors are of one kind if they have the same variant, or the same text
@@ -30,12 +31,14 @@ type ErrorCount struct {
 
 // errorTally counts the calls of a method that ended in one kind of error.
 type errorTally struct {
-	kind  string
+	// kind is the result of Stats.errorKind.
+	kind string
+	// first is the result of the first call that was counted.
 	first fsm.Result
 	calls uint64
 	// varies is set if not all calls ended exactly like first.
 	varies bool
-	// rank is calls plus the rank of the kind that this one has replaced.
+	// rank is calls plus the rank of the kind that this tally has replaced.
 	rank uint64
 }
 
@@ -56,6 +59,7 @@ func (l *errorTallies) add(kind []byte, r *fsm.Result, calls uint64, varies bool
 			rarest = i
 		}
 	}
+
 	e := errorTally{kind: string(kind), calls: calls, rank: calls, varies: varies,
 		first: fsm.Result{Status: r.Status, Text: r.Text, Reply: bytes.Clone(r.Reply)}}
 	if len(*l) < maxErrorKinds {

@@ -9,14 +9,16 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// Queries show only a part of a state, so a Go package's fields are compared across an upgrade too. A search
-// leaves that out while it has taken more than 1/witnessShare of the work. It has its own account, and so changes the
-// course of no search.
+// Queries show only a part of a state, so a Go package's fields are compared across an upgrade too.
+
+// fieldCompareShare limits those comparisons: a search skips them while they have taken more than 1/fieldCompareShare
+// of its work. Their work is counted apart, and so changes the course of no search.
 const fieldCompareShare = 10
 
-// changedField begins the detail of such a failure's key, and changedReason its reason.
 const (
-	changedField  = "field "
+	// changedField begins the detail in the key of a changed field.
+	changedField = "field "
+	// changedReason begins the reason of a changed field.
 	changedReason = "changes its state: "
 )
 
@@ -34,7 +36,8 @@ func (r *Runner) memoryOf(a *App) *statesource.Canister {
 	return statesource.Named(statesource.FromExplorer(r.Explorer), a.Name)
 }
 
-// compareFields compares the state of a after its upgrade with the one before, which may be nil, and reports a loss.
+// compareFields compares the state of a after its upgrade with before, and reports a loss. It does nothing if before is
+// nil. fuel is the fuel that the upgrade has used.
 func (r *Runner) compareFields(a *App, before *statesource.Canister, fuel uint64) error {
 	if before == nil {
 		return nil

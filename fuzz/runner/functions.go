@@ -19,9 +19,11 @@ type ModuleCoverage struct {
 
 // FunctionCoverage is the coverage of one function.
 type FunctionCoverage struct {
-	Name  string `json:"name"`
-	Taken int    `json:"taken"`
-	Edges int    `json:"edges"`
+	Name string `json:"name"`
+	// Taken is the number of the function's edges that were taken.
+	Taken int `json:"taken"`
+	// Edges is the number of all its control-flow edges.
+	Edges int `json:"edges"`
 }
 
 // functions returns the coverage of a module's functions, in the order of the code.

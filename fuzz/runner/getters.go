@@ -15,10 +15,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// The build offers every method of a raft.FSM that only reads as a query. Some of those ask the server around the
-// machine, such as its *raft.Raft, which does not exist here. Only a call shows that.
+// A getter is a method of a raft.FSM that only reads, and that the build therefore offers as a query. Some getters use
+// the server around the machine, such as its *raft.Raft, which does not exist in a module. Only a call shows that, so
+// this file tries each getter before a search.
 
-// getterTrials is the number of arguments that a getter must fail for.
+// getterTrials is the number of random arguments for which a getter must trap to count as broken.
 const getterTrials = 8
 
 // DropBrokenGetters keeps generated calls away from the getters that panic or block in the initial state, and lists
@@ -50,7 +51,8 @@ func (t *Target) DropBrokenGetters(engine *canister.Engine) (err error) {
 	return nil
 }
 
-// isBroken reports whether every call of a getter fails. m may be nil. A getter that the user has named is kept.
+// isBroken reports whether a getter traps for all of getterTrials arguments, or runs out of fuel for one. m may be nil.
+// A getter that the user has named in Config.Calls is never broken.
 func (r *Runner) isBroken(m *Method) (bool, error) {
 	if m == nil || !value.HaveValues(m.Types) || len(r.Config.Calls) > 0 && m.Weight > 0 {
 		return false, nil
@@ -74,6 +76,7 @@ func (r *Runner) isBroken(m *Method) (bool, error) {
 	return true, nil
 }
 
+// dropGetter keeps generated calls, and the queries around an upgrade, away from the named getter.
 func (r *Release) dropGetter(name string) {
 	r.Methods = slices.DeleteFunc(r.Methods, func(m *Method) bool { return m.Export == name })
 	if m := r.ByName[name]; m != nil {
@@ -93,7 +96,8 @@ func (a *App) BrokenGettersNote() string {
 	return a.Name + " has getters that panic or block from the start, and are not called: " + strings.Join(names, ", ")
 }
 
-// noteDoubtfulGetters names the doubtful getters of a, if a search has left them out.
+// noteDoubtfulGetters adds a note for each getter of a that a search has left out because it writes or uses local data
+// (see gostate.DoubtfulGetters).
 func (t *Target) noteDoubtfulGetters(r *Result, a *App) {
 	if r.Replays != nil || len(t.Config.Calls) > 0 {
 		return

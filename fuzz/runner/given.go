@@ -10,8 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// An entry of a raft.FSM is given if a test, a recording, a flag or a file of the user's has its bytes. Any other is
-// generated, and the server may never send it. A generated entry is invalid unless it is a known kind of command.
+// An entry of a raft.FSM is given if its bytes come from a test, a recording, a flag or a file of the user's. Any other
+// entry is generated, and the user's server may never send it. A generated entry is invalid unless it is a known kind
+// of command. This file tells these apart, since a failure that needs them may be no defect.
 
 // addGivenFlags notes the entries of Config.Calls and Config.Messages for a, which is a raft.FSM.
 func (t *Target) addGivenFlags(a *App) {
@@ -32,8 +33,8 @@ func (t *Target) givenMessages() []workload.Message {
 	return messages
 }
 
-// AddGiven notes the entries in a saved sequence of the user's, and ignores one that a search has saved for its
-// coverage. No runner of t may be in use.
+// AddGiven records the entries and the other arguments in a saved sequence of the user's as given. It ignores a
+// sequence that a search has saved for its coverage. No runner of t may be in use.
 func (t *Target) AddGiven(s *sequence.Sequence) {
 	if s.Generated {
 		return
@@ -54,13 +55,14 @@ func (a *App) addSavedArg(arg []byte) {
 	a.savedArgs[string(arg)] = true
 }
 
-// IsGiven reports whether an argument for a is a given entry, or stands in a flag or a saved sequence of the user's.
+// IsGiven reports whether an argument for a is a given entry, or occurs in a flag or a saved sequence of the user's.
 func (t *Target) IsGiven(a *App, arg []byte) bool {
 	hasArg := func(m workload.Message) bool { return m.Canister == a.Name && slices.Equal(m.Arg, arg) }
 	return a.isGivenEntry(arg) || a.savedArgs[string(arg)] || slices.ContainsFunc(t.givenMessages(), hasArg)
 }
 
-// entryOf returns the raft.FSM that a step gives an entry, or nil, and the argument that it receives.
+// entryOf returns the raft.FSM to which the step s gives an entry, and the argument that its Apply receives. It returns
+// nil for any other step.
 func (t *Target) entryOf(s sequence.Step) (_ *App, arg []byte) {
 	a := t.App(s.Canister)
 	if s.Action != sequence.Call || a == nil || a.FSM == nil {
@@ -80,7 +82,8 @@ func (t *Target) IsGenerated(s sequence.Step) bool {
 	return a != nil && !a.isGivenEntry(arg)
 }
 
-// generatedSteps returns Failure.Generated. Like a story, it does not number the waits.
+// generatedSteps returns the numbers of the steps with generated entries, for Failure.Generated. Like a story, it does
+// not number the waits.
 func (t *Target) generatedSteps(steps []sequence.Step) (numbers []int) {
 	number := 0
 	for _, s := range steps {
@@ -110,8 +113,8 @@ func (a *App) isInvalidEntry(arg []byte) bool {
 	return form == nil || form.Other
 }
 
-// WithoutInvalidEntries returns f, unless that is a panic of a raft.FSM that follows an invalid entry. It then returns
-// the same failure of the other steps on a new machine, or nil if they have none.
+// WithoutInvalidEntries returns f, unless f is a trap whose sequence has invalid entries. It then replays the other
+// steps on a new machine, and returns their failure with the same key, or nil if they have none.
 func (t *Target) WithoutInvalidEntries(engine *canister.Engine, f *Counterexample) (*Counterexample, error) {
 	if f.Problem != sequence.ProblemTrap {
 		return f, nil

@@ -12,7 +12,10 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// Terms returns the terms of the target's Go packages.
+// The user of a Go package never sees Candid. This file words steps and failures in Go's terms: with the names in the
+// source, and with calls as Go would write them.
+
+// Terms returns the names that the target's Go packages have in their source, for output.
 func (t *Target) Terms() goterms.Terms {
 	var modules []workload.Module
 	for _, a := range t.Apps {

@@ -30,22 +30,28 @@ type Counterexample struct {
 	Key
 	// canister is the member of the group that failed. It may be "" for a configured canister.
 	canister string
-	// subject and reason make a sentence: "app.invariant_ok", "is false".
-	subject, reason wording.Text
-	Trace           *sequence.Trace
+	// subject names what has failed, such as "app.invariant_ok".
+	subject wording.Text
+	// reason continues the sentence that subject begins, such as "is false".
+	reason wording.Text
+	// Trace holds the steps up to the failure.
+	Trace *sequence.Trace
 	// Fuel is the fuel used by the execution that failed. It is 0 for a violated property or a memory leak.
 	Fuel uint64
 	// OfGivenEntries is set if the failure needs no generated entry, though shrinking may have changed the given ones.
 	OfGivenEntries bool
 	// FollowsGeneratedNil is set for a nil dereference that is no defect only because an argument had a generated nil
-	// pointer. followsGivenNil is set for one that is a defect, and follows a nil pointer of the user's.
-	FollowsGeneratedNil, followsGivenNil bool
+	// pointer.
+	FollowsGeneratedNil bool
+	// followsGivenNil is set for a nil dereference that is a defect, and follows a nil pointer that the user has given.
+	followsGivenNil bool
 	// isDefect is set if the failure is a violation although its problem is a warning (defects.go).
 	isDefect bool
 
-	// findings and cause are as in Failure.
+	// findings becomes Failure.Findings.
 	findings []accept.Finding
-	cause    string
+	// cause becomes Failure.Cause.
+	cause string
 }
 
 func (f *Counterexample) canisterName() string { return cmp.Or(f.canister, f.group) }
@@ -56,23 +62,25 @@ func (f *Counterexample) text() wording.Text { return wording.Format("%s %s", f.
 
 // judge holds the runner's state for checking properties.
 type judge struct {
-	// Wanted reports whether a failure ends the sequence. warn, if not nil, receives the others.
+	// Wanted reports whether a failure ends the sequence.
 	Wanted func(*Counterexample) bool
-	Warn   func(*Counterexample)
-	// focus, if not nil, is the one failure that matters. Other invariants are not queried.
+	// Warn receives the failures that are not wanted. It may be nil.
+	Warn func(*Counterexample)
+	// focus is the key of the one failure that matters, or nil. Other invariants are then not queried.
 	focus *Key
 
-	// changed lists the canisters whose state may have changed since their invariants were last checked. changedAll
-	// stands for all canisters.
-	changed    []fsm.CanisterID
+	// changed lists the canisters whose state may have changed since their invariants were last checked.
+	changed []fsm.CanisterID
+	// changedAll is set if the invariants of all canisters must be checked, as after a wait.
 	changedAll bool
-	// found is the failure that ends the sequence at the current step. warned are the step's other failures; they are
-	// passed to warn when the step is over and its trace is known.
-	found  *Counterexample
+	// found is the failure that ends the sequence at the current step, or nil.
+	found *Counterexample
+	// warned holds the step's other failures. Warn gets them when the step is over and its trace is known.
 	warned []*Counterexample
 	// inSlowState is set if the current step ends the sequence because a property is too slow (see slow.go).
 	inSlowState bool
-	bypasses    []bypass
+	// bypasses lists the slow properties that the current sequence goes on without (see slow.go).
+	bypasses []bypass
 }
 
 // report records a failure in the current step.
@@ -176,7 +184,7 @@ func (r *Runner) mayCallStopped(m *Method) bool {
 	return isComposite(r.Named(m.Canister), m) && slices.ContainsFunc(r.Canisters, notRunning)
 }
 
-// checkAtRest returns the failures of the at_rest_* properties. It queries all of them even if r.only is set, because
+// checkAtRest returns the failures of the at_rest_* properties. It queries all of them even if r.focus is set, because
 // any failure makes Runner.rest run the timers again.
 func (r *Runner) checkAtRest() (failed []*Counterexample, err error) {
 	for i := range r.Canisters {
@@ -238,6 +246,7 @@ func (r *Runner) check(p *Method, problem sequence.Problem) (*Counterexample, er
 		return nil, nil
 	}
 
+	// A panic on a field that only the server would have set says nothing about the property.
 	if field := r.UnsetField(p.Canister, &result); field != "" {
 		verdict = appproperty.Unknown
 		count.unsetField = field
@@ -276,7 +285,8 @@ func (r *Runner) reportEndless() error {
 	caller := r.idName(f.Key.From)
 	r.report(&Counterexample{Key: Key{sequence.ProblemCalls, r.groupOf(caller), ""}, canister: caller,
 		subject: wording.Verbatim("the calls of " + caller), Fuel: MaxDrain * StepWork,
-		reason: wording.Format("do not end: the last is %s", wording.Method(sequence.MethodText(f.Canister, f.method)))})
+		reason: wording.Format("do not end: the last is %s",
+			wording.Method(sequence.MethodText(f.Canister, f.method)))})
 	return r.verdict()
 }
 
@@ -289,11 +299,15 @@ func (r *Runner) observe(x *fsm.Execution, from *Flight) {
 	if o.Status.Committed() {
 		r.changed = append(r.changed, x.Canister)
 	}
+
+	// An injected trap, and that of a callback that a one-way call lacks, are not the program's fault.
 	i := slices.IndexFunc(r.Canisters, func(c fsm.ExploredCanister) bool { return c.ID == x.Canister })
 	if i < 0 || o.Text == fsm.InjectedTrap || from.oneWay.ignores(x) {
 		return
 	}
 	c := &r.Canisters[i]
+
+	// A successful reply to another canister shows that the method can succeed.
 	if release := r.ReleaseOf(c); from.Key.From != 0 && o.Status == canister.Replied && release != nil {
 		m := release.ByName[x.Method]
 		if m != nil && callresult.Of(fsm.StatusReplied.String(), o.Reply, nil) == callresult.Succeeded {
@@ -308,6 +322,7 @@ func (r *Runner) observe(x *fsm.Execution, from *Flight) {
 	if o.Status == canister.Trapped && r.acceptsTrap(from.update, from.message, o.Text) {
 		return
 	}
+
 	if o.Status == canister.Trapped && from.update != nil {
 		count := &r.Stats.Centers[from.center]
 		count.reportedPanics++
@@ -315,6 +330,7 @@ func (r *Runner) observe(x *fsm.Execution, from *Flight) {
 			count.unsetField = r.UnsetField(c.Name, &fsm.Result{Status: fsm.StatusTrapped, Text: o.Text})
 		}
 	}
+
 	if o.Status == canister.Trapped || o.Fuel > c.Fuel/2 {
 		at := site{text: entryPointText(c.Name, x, from.Canister+"."+from.method),
 			key: entryPointText(r.groupOf(c.Name), x, r.groupOf(from.Canister)+"."+from.method)}
@@ -355,16 +371,23 @@ func entryPointText(name string, x *fsm.Execution, callee string) string {
 	return "the callback of " + name + " for " + callee
 }
 
-// site is an entry point, as text for messages and as a key that is the same for all canisters of a group.
-type site struct{ text, key string }
+// site identifies an entry point at which a warning has occurred.
+type site struct {
+	// text is the result of entryPointText, for messages.
+	text string
+	// key is like text, but is the same for all canisters of a group (see Runner.groupOf).
+	key string
+}
 
 // executionEnd holds the parts of an execution's outcome that can cause warnings.
 type executionEnd struct {
 	trapped bool
 	fuel    uint64
-	text    string
-	// method and message are those of a user's call.
-	method  *Method
+	// text is the text of the trap.
+	text string
+	// method is the method of a user's call, or nil for any other execution.
+	method *Method
+	// message is the argument of that call.
 	message []byte
 }
 
@@ -383,6 +406,8 @@ func (r *Runner) observeEnd(c *fsm.ExploredCanister, at site, e executionEnd) {
 	}
 }
 
+// observeTrap reports a trap, unless a directive accepts it. Traps at one site whose texts differ only in numbers and
+// strings have the same key.
 func (r *Runner) observeTrap(c *fsm.ExploredCanister, at site, e executionEnd) {
 	f := r.marshalFailure(c, at, e)
 	if f == nil {

@@ -12,14 +12,16 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// A raft.FSM has one update, so its success says little. The verdict counts its kinds of command instead: the inferred
-// forms, or else the branches of Apply.
+// A raft.FSM has only one update, Apply, so its success says little. The verdict counts the kinds of command that have
+// succeeded instead. The kinds are the forms that the build has inferred, or else the branches of Apply that entries.go
+// has observed.
 
 // namedKinds limits the kinds that one clause of a verdict names. The report has all.
 const namedKinds = 12
 
-// useBranches replaces the commands in n, the counts of m, by the branches of Apply if the forms do not stand for
-// those. It takes the widest choice for the branches if only that lets the search pass.
+// useBranches replaces the kinds of command in n, the counts of m, by the branches of Apply if the forms do not
+// represent those branches. The build has up to two guesses at the branches. The second, Dispatch.Widest, is used only
+// if the search passes with it, and not with the first.
 func (a *App) useBranches(m *Method, n *NamedCounts, total *Stats, needsAllKinds bool) {
 	d := m.dispatch
 	if d == nil || !n.branchesRecorded {
@@ -43,24 +45,26 @@ func (a *App) useBranches(m *Method, n *NamedCounts, total *Stats, needsAllKinds
 	}
 }
 
+// missesMostKinds reports whether more than half of the kinds of command never succeeded.
 func (n *NamedCounts) missesMostKinds() bool {
 	missed, _ := n.missedKinds()
 	return 2*missed > len(n.Commands) && n.countsKinds()
 }
 
-// chooseKinds is useBranches for one guess at the branches.
+// chooseKinds is useBranches for one guess at the branches, whose counts are branches.Commands.
 func (a *App) chooseKinds(m *Method, n *NamedCounts, branches NamedCounts) {
 	if len(branches.Commands) == 0 {
 		return
 	}
 
-	// Entries from recordings or from the user may succeed where no form does. And a form seems to succeed if Apply
-	// returns nil before its dispatch, as for an unknown session.
-	onlyOthers := func(branch NamedCounts) bool { return branch.Succeeded > 0 && !branch.formSucceeded }
+	// The branches are used if the forms are incomplete, or in two more cases. A form seems to succeed if Apply returns
+	// nil before its dispatch, as for an unknown session, so more branches than forms may be missed. And entries from
+	// recordings or from the user may succeed in a branch where no form does.
+	onlyWithoutForm := func(branch NamedCounts) bool { return branch.Succeeded > 0 && !branch.formSucceeded }
 	missedForms, _ := n.missedKinds()
 	missedBranches, _ := branches.missedKinds()
 	complete := len(n.Commands) >= len(branches.Commands) && a.Last.Commands[m.Name].Unknown == ""
-	if !complete || missedBranches > missedForms || slices.ContainsFunc(branches.Commands, onlyOthers) {
+	if !complete || missedBranches > missedForms || slices.ContainsFunc(branches.Commands, onlyWithoutForm) {
 		n.Commands = branches.Commands
 		n.byBranch = true
 	}
@@ -120,7 +124,8 @@ func (r *Result) missedKindsClause() (text string) {
 	return text
 }
 
-// tooFewKinds returns the reason why a search has not tested a raft.FSM, or nothing.
+// tooFewKinds returns the reason for an undecided verdict if too few kinds of command have succeeded in a raft.FSM, and
+// otherwise nil.
 func (r *Result) tooFewKinds() Summary {
 	for _, c := range r.Canisters {
 		apply := c.applyCounts()
@@ -141,10 +146,12 @@ func (r *Result) tooFewKinds() Summary {
 	return nil
 }
 
-// countsKinds reports whether Commands accounts for the successes. The user's own commands may have none of the forms.
+// countsKinds reports whether n.Commands accounts for the successful calls. It may not if the user's own commands have
+// succeeded, since they may have none of the forms.
 func (n *NamedCounts) countsKinds() bool { return n.byBranch || !n.decoded }
 
-// recordingAdvice does not end in the command, since a period may follow.
+// recordingAdvice returns the advice to record valid entries. The text does not end in the command line, since a period
+// may follow.
 func (c *CanisterResult) recordingAdvice() string {
 	unset := ""
 	if apply := c.applyCounts(); apply != nil && apply.unsetField != "" {
@@ -154,7 +161,7 @@ func (c *CanisterResult) recordingAdvice() string {
 		" --corpus corpus -- go test ./...` to record valid entries"
 }
 
-// addEntryNotes notes what the counts of c, which is a raft.FSM, leave out.
+// addEntryNotes adds caveats and notes to r about the entries that the counts of c, a raft.FSM, leave out.
 func (a *App) addEntryNotes(r *Result, c *CanisterResult) {
 	apply := c.applyCounts()
 	if apply == nil || len(r.Violations) > 0 {

@@ -32,23 +32,27 @@ type FileCoverage struct {
 	StatementCoverage
 	Lines []Line
 
-	blocks map[string]bool // see profileBlocks
+	// blocks says for each block whether it was reached (see profileBlocks).
+	blocks map[string]bool
 }
 
 // Line is a line of source.
 type Line struct {
 	Number int
 	Text   string
-	// Reached and Unreached report whether the line has code that ran, and code that did not.
-	Reached, Unreached bool
+	// Reached is set if the line has code that ran.
+	Reached bool
+	// Unreached is set if the line has code that did not run. A line may have both.
+	Unreached bool
 }
 
-// addSource sets the coverage of a Go package's source, and removes the functions that stand for its blocks from
-// c.Functions.
+// addSource sets the coverage of a Go package's source. A build for line coverage has a function for each block of
+// source, so addSource reads those functions, and removes them from c.Functions.
 func (c *CanisterResult) addSource(files []gobuild.File) {
 	if len(files) == 0 || len(c.Functions) == 0 {
 		return
 	}
+
 	reached, ordinary := map[int]bool{}, c.Functions[:0]
 	for _, f := range c.Functions {
 		if id, ok := gobuild.BlockOf(f.Name); ok {
@@ -57,6 +61,7 @@ func (c *CanisterResult) addSource(files []gobuild.File) {
 			ordinary = append(ordinary, f)
 		}
 	}
+
 	c.Functions, c.Statements = ordinary, new(StatementCoverage)
 	for _, file := range files {
 		for _, b := range file.Blocks {
@@ -74,18 +79,21 @@ func newFileCoverage(file gobuild.File, reached map[int]bool) FileCoverage {
 	return f
 }
 
-// sourceLines returns the lines of a file. Comments and braces mark no line: the block of an if begins at its brace, so
-// the line of every condition that was never true would be partly unreached.
+// sourceLines returns the lines of a file with their coverage.
 func sourceLines(file gobuild.File, reached map[int]bool) (lines []Line) {
 	for text := range strings.Lines(string(file.Text)) {
 		lines = append(lines, Line{Number: len(lines) + 1, Text: strings.TrimRight(text, "\r\n")})
 	}
+
 	blockAt := make([]*gobuild.Block, len(file.Text)+1)
 	for i, b := range file.Blocks {
 		for at := b.Start; at < b.End; at++ {
 			blockAt[at] = &file.Blocks[i]
 		}
 	}
+
+	// Only tokens mark a line, so comments do not. Nor do braces: the block of an if begins at its brace, so the line
+	// of every condition that was never true would be partly unreached.
 	var s scanner.Scanner
 	positions := token.NewFileSet().AddFile("", -1, len(file.Text))
 	s.Init(positions, file.Text, nil, 0)

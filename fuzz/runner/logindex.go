@@ -10,8 +10,14 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// LogIndex follows the indexes that the module of a raft.FSM gives its entries. The zero value is that of a new one.
-type LogIndex struct{ last, next uint64 }
+// LogIndex tracks the log indexes that the module of a raft.FSM gives its entries, so that the host knows them without
+// asking. The zero value stands for a new machine.
+type LogIndex struct {
+	// last is the index of the latest entry, or the index before next after a gap.
+	last uint64
+	// next is the index of the next entry, or 0 for metadata.FirstIndex.
+	next uint64
+}
 
 // Next returns the index of the next entry.
 func (x LogIndex) Next() uint64 { return cmp.Or(x.next, metadata.FirstIndex) }
@@ -28,7 +34,8 @@ func (x LogIndex) SkippedTo(index uint64) LogIndex {
 	return x
 }
 
-// followIndex updates Position.indexes after the update s of m.
+// followIndex updates Position.indexes after s, a call of the update m. It makes a copy, since saved states share the
+// slice.
 func (r *Runner) followIndex(s *sequence.Step, m *Method) {
 	i := r.fsmOf(m)
 	if i < 0 || s.Inert {
@@ -46,8 +53,8 @@ func (r *Runner) followIndex(s *sequence.Step, m *Method) {
 	r.indexes = indexes
 }
 
-// indexMessage returns a message with the index of the entry that a call of m has just applied, or nil for any other
-// call. Machines use indexes as IDs, often without returning them.
+// indexMessage returns a Candid message with the index of the entry that a call of m has just applied, or nil for any
+// other call. Later calls can use the value: machines use indexes as IDs, often without returning them.
 func (r *Runner) indexMessage(m *Method) []byte {
 	i := r.fsmOf(m)
 	if i < 0 || r.indexes == nil || m.Export != metadata.ApplyExport {
@@ -57,7 +64,8 @@ func (r *Runner) indexMessage(m *Method) []byte {
 	return binary.LittleEndian.AppendUint64([]byte(oneNat64), r.indexes[i].last)
 }
 
-// fsmOf returns the position in Apps of the raft.FSM that has m, or -1. The indexes of a restored one are not known.
+// fsmOf returns the position in Apps of the raft.FSM that has the method m, or -1. It also returns -1 for a restored
+// machine, whose indexes are not known.
 func (r *Runner) fsmOf(m *Method) int {
 	return slices.IndexFunc(r.Apps, func(a *App) bool { return a.FSM != nil && !a.Restored && a.Name == m.Canister })
 }

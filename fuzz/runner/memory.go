@@ -12,17 +12,22 @@ import (
 // than a threshold in total. Garbage also accumulates until the collector runs, so the threshold depends on the
 // language.
 const (
+	// minRepetitions is the number of repetitions from which a leak is judged.
 	minRepetitions = 1000
-	leakBytes      = 256 << 10
-	collectedBytes = 32 << 20  // the threshold for Go and AssemblyScript
-	motokoBytes    = 192 << 20 // the threshold for Motoko, whose collector first runs after 64 MiB
+	// leakBytes is the threshold for a module without a garbage collector.
+	leakBytes = 256 << 10
+	// collectedBytes is the threshold for Go and AssemblyScript.
+	collectedBytes = 32 << 20
+	// motokoBytes is the threshold for Motoko, whose collector first runs after 64 MiB.
+	motokoBytes = 192 << 20
 )
 
 // memoryWatch follows the size of the called canister during a repeated call.
 type memoryWatch struct {
-	r     *Runner
-	step  sequence.Step
-	sizes []uint64 // at the start and after each quarter
+	r    *Runner
+	step sequence.Step
+	// sizes holds the canister's size in bytes at the start, and after each quarter of the repetitions.
+	sizes []uint64
 }
 
 func (r *Runner) watchMemory(s *sequence.Step) *memoryWatch {
@@ -60,6 +65,7 @@ func (w *memoryWatch) verdict() error {
 	return w.r.verdict()
 }
 
+// leakThreshold returns the threshold for p, in bytes. It recognizes the language by names in the module.
 func leakThreshold(p *program.Program) uint64 {
 	if _, motoko := p.Metadata("motoko:compiler"); motoko || bytes.Contains(p.Binary, []byte("__motoko_")) {
 		return motokoBytes

@@ -18,9 +18,9 @@ import (
 
 // Event is one line in the description of a sequence.
 type Event struct {
-	// Step is the number of the event's step in the sequence, from 1. Part is set for the events inside a step that
-	// consists of many executions, such as a repeated call or an upgrade.
-	Step int  `json:"step"`
+	// Step is the number of the event's step in the sequence, from 1.
+	Step int `json:"step"`
+	// Part is set for the events inside a compound step, such as a repeated call or an upgrade.
 	Part bool `json:"part,omitempty"`
 	// Text is a sentence. It may contain the application's text, with control codes escaped.
 	Text string `json:"text"`
@@ -53,16 +53,21 @@ const (
 type narrator struct {
 	r      *Runner
 	events []Event
-	// position counts the steps. first is the index of the current step's first event.
-	position, first int
-	inPart          bool
-	omitted         int
-	prints          []string
-	// result is that of the latest call or upgrade.
+	// position is the number of the current step, from 1.
+	position int
+	// first is the index in events of the current step's first event.
+	first int
+	// inPart is set while the parts of a compound step are applied.
+	inPart bool
+	// omitted counts the events of the current step that were dropped (see keptParts).
+	omitted int
+	// prints holds the lines that canisters have printed since the last event.
+	prints []string
+	// result is the result of the latest call or upgrade.
 	result fsm.Result
-	// failed has the last failed check of each property.
+	// failed holds the event of the last failed check of each property, by CANISTER.METHOD.
 	failed map[string]Event
-	// printers has those of the Go packages.
+	// printers holds the printer of each Go package, by the name of its canister.
 	printers map[string]callprint.Printer
 }
 
@@ -88,6 +93,7 @@ func (n *narrator) silently(do func()) {
 	do()
 }
 
+// begin starts a step. A compound step gets an event as the heading of its parts.
 func (n *narrator) begin(s *sequence.Step) {
 	if n == nil {
 		return
@@ -117,6 +123,7 @@ func (n *narrator) skipped(line string) {
 	n.emit("does not apply: " + line)
 }
 
+// emit appends an event, which takes the lines that were printed since the last one.
 func (n *narrator) emit(text string, arrows ...Arrow) {
 	for i := range arrows {
 		arrows[i].Label = display.OneLine(arrows[i].Label)
@@ -124,6 +131,8 @@ func (n *narrator) emit(text string, arrows ...Arrow) {
 	n.events = append(n.events, Event{Step: n.position, Part: n.inPart, Text: display.OneLine(text), Arrows: arrows,
 		Prints: n.prints})
 	n.prints = nil
+
+	// In a long step, one event that counts the omitted parts replaces the middle.
 	if gap := n.first + 1 + keptParts; len(n.events) > gap+1+keptParts {
 		n.events, n.omitted = slices.Delete(n.events, gap+1, gap+2), max(n.omitted, 1)+1
 		n.events[gap] = Event{Step: n.position, Part: true, Text: fmt.Sprintf("… %d more", n.omitted)}
@@ -170,6 +179,7 @@ func (n *narrator) effects(s *sequence.Step, executions []fsm.Execution, replies
 		if s.Full > 0 && i == 0 {
 			clauses = append(clauses, "cannot send a call, as the queue is full")
 		}
+
 		switch o := &x.Outcome; {
 		case o.Text == fsm.InjectedTrap:
 			clauses = append(clauses, "traps (injected)")
@@ -186,6 +196,7 @@ func (n *narrator) effects(s *sequence.Step, executions []fsm.Execution, replies
 	return strings.Join(clauses, " and ")
 }
 
+// prefixIfAny returns joint followed by text, or "" if text is empty.
 func prefixIfAny(joint, text string) string {
 	if text == "" {
 		return ""
@@ -201,6 +212,7 @@ func (n *narrator) answer(from, to, method string, r *fsm.Result) Arrow {
 	return Arrow{from, to, r.Status.String(), "fault"}
 }
 
+// called describes a user's call.
 func (n *narrator) called(s *sequence.Step, result *fsm.StepResult) {
 	if n == nil {
 		return
@@ -208,6 +220,7 @@ func (n *narrator) called(s *sequence.Step, result *fsm.StepResult) {
 	s = n.r.sent(s)
 	user, r := n.r.UserName(s.Caller), &result.Result
 	n.result = *r
+
 	effects := n.effects(s, result.Executions, true)
 	// There are no executions to describe for a query or a refused call, so use the result.
 	if len(result.Executions) == 0 {
@@ -215,6 +228,7 @@ func (n *narrator) called(s *sequence.Step, result *fsm.StepResult) {
 			effects = "ends as " + r.Status.String() + ": " + display.Shortened(r.Text)
 		}
 	}
+
 	arrows := []Arrow{{user, s.Canister, n.callLabel(s.Canister, s.Method, s.Arg), "call"}}
 	if r.Status != fsm.StatusPending {
 		arrows = append(arrows, n.answer(s.Canister, user, s.Method, r))
@@ -229,22 +243,28 @@ func (n *narrator) notAccepted(s *sequence.Step) {
 	}
 }
 
-// delivery describes what a step did to a call.
+// delivery describes what a step did to an inter-canister call.
 type delivery struct {
 	Flight
-	before, after fsm.CallStatus
-	result        fsm.StepResult
+	// before is the status of the call before the step.
+	before fsm.CallStatus
+	// after is the status of the call after the step.
+	after  fsm.CallStatus
+	result fsm.StepResult
 }
 
+// delivered describes a step that runs, returns, drops, rejects or times out an inter-canister call.
 func (n *narrator) delivered(s *sequence.Step, d delivery) {
 	if n == nil {
 		return
 	}
+
 	caller, name := n.r.idName(d.Key.From), sequence.MethodText(d.Canister, d.method)
 	effects := n.effects(s, d.result.Executions, true)
 	if x := d.result.Executions; len(x) > 0 && d.oneWay.ignores(&x[0]) {
 		effects = "ignores the response to its one-way call"
 	}
+
 	var text string
 	var arrow Arrow
 	switch response := &d.before.Response; s.Action {
@@ -279,6 +299,8 @@ func (n *narrator) delivered(s *sequence.Step, d delivery) {
 			text = name + " times out before it has run"
 		}
 	}
+
+	// The step may also complete the user's call that has led to this one.
 	arrows := []Arrow{arrow}
 	if s.Trap {
 		arrows = append(arrows, Arrow{caller, caller, "the callback traps", "fault"})

@@ -8,10 +8,14 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// AddNativeRun adds the sentence of a native judge that has come to a verdict on a raft.FSM's module. Only a result
-// that held shows it. tested has the clauses of metadata.FSM.Untested that are no longer true.
+// After the search of a raft.FSM's module, the native judge checks the same machine as native code. This file adds the
+// outcome of that native run to the search's result.
+
+// AddNativeRun adds the sentence of a native run that has come to a verdict. Only a result that held shows the
+// sentence. tested lists the caveats from metadata.FSM.Untested that the run has tested, and that are therefore
+// removed.
 func (r *Result) AddNativeRun(sentence Summary, tested []string) {
-	// Another machine may have the same clause.
+	// Remove only one copy of each caveat, since another machine may have the same.
 	for _, clause := range tested {
 		if i := slices.IndexFunc(r.fsmGaps, func(gap Clause) bool { return gap.Text.String() == clause }); i >= 0 {
 			r.fsmGaps = slices.Delete(r.fsmGaps, i, i+1)
@@ -21,8 +25,8 @@ func (r *Result) AddNativeRun(sentence Summary, tested []string) {
 	r.extendPass(sentence.As(Sentence))
 }
 
-// AddUntried adds a clause about the checks of a native judge that has no verdict. It is a caveat of a result that
-// held, and a note of any other.
+// AddUntried adds a clause about the checks of a native run that has no verdict. The clause becomes a caveat if the
+// result held, and otherwise a note.
 func (r *Result) AddUntried(clause string) {
 	r.lacksNativeVerdict = true
 	r.AddNotice(clause)

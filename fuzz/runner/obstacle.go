@@ -8,11 +8,12 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// When several updates never succeed, most of them usually wait for one, which would create what they look up. The
-// commonest error is then that of a lookup, and does not help. The refusals tell the two groups apart:
+// When several updates never succeed, most of them usually depend on one, the obstacle, which would create what they
+// look up: no order can be paid until one is placed. The commonest error is then that of a lookup, and does not help
+// the user. This file finds the obstacle by how the updates are refused:
 //
-//   - An update that waits stops at the same check whatever its arguments are. It may validate them first, but its
-//     furthest call then ends in the same error as that of another waiting update.
+//   - A dependent update stops at the same check whatever its arguments are. It may validate them first, but its
+//     furthest call then ends in the same error as that of another dependent update.
 //   - The obstacle is refused for its arguments, so the search takes many paths through it.
 //
 // This is a guess, and only advice depends on it.
@@ -20,20 +21,24 @@ import (
 // maxRefusalPaths limits the paths that are counted for a method.
 const maxRefusalPaths = 64
 
-// Path describes the way of a call through the user's own code.
+// Path describes the control-flow edges that a call has taken in the user's own code.
 type Path struct {
-	// ID identifies the set of its edges, and Depth counts them.
-	ID    uint64
+	// ID identifies the set of edges.
+	ID uint64
+	// Depth is the number of edges. It is 0 if the path is not known.
 	Depth int
 }
 
 // refusalPaths records how far the refused calls of a method have got.
 type refusalPaths struct {
+	// paths holds the distinct Path.IDs of the calls, up to maxRefusalPaths.
 	paths []uint64
-	// furthest is the result of the call with the greatest depth, and kind its Stats.errorKind.
+	// furthest is the result of the call with the greatest Path.Depth.
 	furthest fsm.Result
-	kind     string
-	depth    int
+	// kind is the Stats.errorKind of furthest.
+	kind string
+	// depth is the Path.Depth of furthest.
+	depth int
 }
 
 func (a *refusalPaths) add(p Path, kind []byte, r *fsm.Result) {
@@ -58,13 +63,16 @@ func (a *refusalPaths) merge(other *refusalPaths) {
 
 // refusalSummary summarizes the refusals of a method.
 type refusalSummary struct {
-	// ways counts the ways in which it was refused. kind and text describe the error at which it is stuck.
-	ways       int
-	kind, text string
+	// ways counts the distinct paths, or else the kinds of errors, by which the method was refused.
+	ways int
+	// kind is the Stats.errorKind of the error at which the method is stuck.
+	kind string
+	// text describes that error for the user.
+	text string
 }
 
-// summarizeRefusals returns the progress of m, given its counts. Only Go packages have paths. In other modules, the kinds of
-// errors stand for them.
+// summarizeRefusals summarizes the refusals in c, the counts of m. Only Go packages have paths. In other modules, the
+// kinds of errors stand for paths, and the commonest error for the furthest.
 func (a *App) summarizeRefusals(m *Method, c *Counts) refusalSummary {
 	if at := &c.refusalPaths; len(at.paths) > 0 {
 		return refusalSummary{ways: len(at.paths), kind: at.kind, text: errorResultText(m, a.Interface, &at.furthest)}
@@ -85,6 +93,7 @@ func obstacle(failing []NamedCounts) int {
 			continue
 		}
 
+		// The obstacle is refused in the most ways. An update is ruled out if it is stuck at the only error of another.
 		score := m.refusal.ways
 		stuckAlike := func(other NamedCounts) bool {
 			return other.Name != m.Name && other.refusal.ways == 1 && other.refusal.kind == m.refusal.kind

@@ -10,6 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 )
 
+// This file writes the coverage of a search in the format of go test -coverprofile, which go tool cover reads.
+
 // lineStarts returns the offset of each line, and then that of the end.
 func lineStarts(text []byte) []int {
 	starts := []int{0}
@@ -19,7 +21,8 @@ func lineStarts(text []byte) []int {
 	return starts
 }
 
-// profileBlocks returns whether each block of a file was reached, by the beginning of its line in a cover profile.
+// profileBlocks reports for each block of a file whether it was reached. The key is the block's line in a cover profile
+// without the count, such as "kv.go:7.2,9.3 2". reached is indexed by the IDs of the blocks.
 func profileBlocks(file gobuild.File, reached map[int]bool) map[string]bool {
 	starts := lineStarts(file.Text)
 	position := func(offset int) string {

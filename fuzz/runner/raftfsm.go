@@ -11,10 +11,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// A raft.FSM ships behind its own Raft, which neither hides nondeterminism nor upgrades a program in place. So it has
-// other defaults than a program for Lockstep: twins judge it, and it is upgraded only on request.
+// A raft.FSM runs in production behind the user's own Raft, which neither hides nondeterminism nor upgrades a program
+// in place. So its defaults differ from those of a program for Lockstep: twins judge it, and it is upgraded only on
+// request. This file has those defaults, and the caveats about what was not judged.
 
-// addFSM completes a, which is a raft.FSM.
+// addFSM sets the fields of a that only a raft.FSM needs.
 func (t *Target) addFSM(a *App) {
 	t.addDispatch(a)
 	t.addGivenFlags(a)
@@ -28,7 +29,8 @@ func (t *Target) addFSM(a *App) {
 	}
 }
 
-// hasTwinsByDefault reports whether k is a raft.FSM that can have twins.
+// hasTwinsByDefault reports whether k is a raft.FSM that can have twins. Twins begin with New, so they cannot judge a
+// restored state.
 func (c *Config) hasTwinsByDefault(k *Canister) bool {
 	return c.Restore == nil && gostate.FSMOf(k.Wasm) != nil &&
 		gostate.CustomSections(k.Wasm)[metadata.TwinsSection] != nil
@@ -42,7 +44,8 @@ func (c *Config) checksSnapshotPair(k *Canister) bool {
 
 // UsesTwins reports whether twins judge at least one canister in a search.
 func (c *Config) UsesTwins() bool {
-	return c.RequiresTwins() || slices.ContainsFunc(c.Canisters, func(k Canister) bool { return c.checksSnapshotPair(&k) })
+	return c.RequiresTwins() ||
+		slices.ContainsFunc(c.Canisters, func(k Canister) bool { return c.checksSnapshotPair(&k) })
 }
 
 // RequiresTwins is like UsesTwins, but counts only the checks of Target.Requires.
@@ -57,9 +60,9 @@ func (t *Target) FailsOn(canister string, p sequence.Problem) bool {
 	return t.Requires(canister, p) || (p == sequence.ProblemSnapshots && a != nil && a.checksSnapshotPair)
 }
 
-// Requires is like FailsOn, but only for Config.FailOn and the defaults of a raft.FSM. Such a check also judges saved
-// sequences, and cannot pass without having judged something. Trying all snapshots of a long file takes too long for
-// a package whose owner has not asked for that.
+// Requires is like FailsOn, but holds only for Config.FailOn and the defaults of a raft.FSM, not for the Snapshot and
+// Restore of an ordinary package. A required check also judges saved sequences, and cannot pass without having judged
+// something. Trying all snapshots of a long file takes too long for a package whose owner has not asked for that.
 func (t *Target) Requires(canister string, p sequence.Problem) bool {
 	a := t.App(canister)
 	return t.Config.FailOn.Has(p) || p.NeedsTwins() && a != nil && a.twinsByDefault
@@ -76,7 +79,8 @@ func (a *App) twins() *metadata.Twins {
 	return cmp.Or(metadata.ParseTwins(gostate.CustomSections(a.Wasm)[metadata.TwinsSection]), &metadata.Twins{})
 }
 
-// addFSMGaps notes the parts of Raft's contract that were not judged, if a is a raft.FSM or its package has one.
+// addFSMGaps adds caveats to r for the parts of Raft's contract that were not judged, if a is a raft.FSM or its package
+// has one.
 func (t *Target) addFSMGaps(r *Result, a *App) {
 	for _, name := range a.twins().OtherFSMs {
 		r.fsmGaps = r.fsmGaps.But("the raft.FSM %s was not tested (func lockstepFSM selects it)", name)

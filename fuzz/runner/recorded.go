@@ -6,14 +6,19 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// ChoosesEntries reports whether a is a raft.FSM whose entries Config.Calls leaves to the search.
+// A recording has the entries that a raft.FSM has applied in the user's own tests or commands. This file lets a search
+// use them as arguments.
+
+// ChoosesEntries reports whether a is a raft.FSM whose entries the search may choose: Config.Calls neither excludes
+// Apply nor prescribes its arguments.
 func (a *App) ChoosesEntries() bool {
 	m := a.Last.ByName[metadata.ApplyExport]
 	return a.FSM != nil && slices.Contains(a.Last.Methods, m) && (len(m.Args) == 0 || m.recorded)
 }
 
-// UseRecorded makes a search draw the arguments of Apply from args, if the format of its commands is unknown. Random
-// bytes would only test its decoder. It must be called before the target has runners.
+// UseRecorded marks args as given entries. If the format of the commands is unknown, it also makes a search choose the
+// arguments of Apply from args, since random bytes would only test the decoder. It must be called before the target has
+// runners.
 func (a *App) UseRecorded(args [][]byte) {
 	for _, arg := range args {
 		a.givenEntries[string(arg)] = true
@@ -27,8 +32,8 @@ func (a *App) UseRecorded(args [][]byte) {
 	}
 }
 
-// SimilarCommand returns the kind of command in an argument of m, and a typed argument that can be varied. It returns
-// nil if the format is unknown, or the kind has no known value.
+// SimilarCommand returns the kind of command that is nearest to an argument of m, and a typed argument of that kind for
+// a search to vary. It returns nil if the format is unknown, or if the typed argument would hold no value.
 func (r *Release) SimilarCommand(m *Method, arg []byte) (kind *Method, typed []byte) {
 	form, typed := r.Commands[m.Name].Nearest(arg)
 	i := slices.IndexFunc(m.kinds, func(kind *Method) bool { return kind.form == form })

@@ -9,8 +9,12 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// Resolve gives a call the values that its references have now, and then finds all of its references anew. So every
-// call in a trace has them, however it was generated or edited.
+// A program may issue random IDs, which change when a sequence is edited or the module is rebuilt. So a step records
+// which values in its argument came from earlier replies. These references are resolved whenever the step is applied.
+
+// Resolve replaces the referenced values in the argument of s with those that the earlier replies have now, and then
+// finds all references of s anew. So every call in a trace has its references, however it was generated or edited. It
+// changes only calls of Go packages.
 func (r *Runner) Resolve(s *sequence.Step) {
 	if s.Action != sequence.Call {
 		return
@@ -34,16 +38,16 @@ func (r *Runner) Resolve(s *sequence.Step) {
 	s.References = r.Stats.Messages.Bind(r.Calls, s.Arg, release.Hints.Source.Strings)
 }
 
-// Adopt returns the references of a call that has got the reply elsewhere, after the calls whose values are in issued.
-// reply is nil if the call has failed.
+// Adopt returns the references for s, a call that was made outside of this runner, as by a unit test. issued holds the
+// values of the calls before it, and gets those of s. reply is nil if the call has failed.
 func (r *Runner) Adopt(issued value.Issued, s sequence.Step, reply []byte) []value.Reference {
 	r.decodeStep(&s)
 	call := value.Call{Label: s.Label, Arg: s.Arg, Reply: reply, Decoded: r.encodedValues(reply)}
 	return r.Stats.Messages.Adopt(issued, call)
 }
 
-// noteSuccess offers the values of a successful call of a Go package to later calls. Those of a failed call would mostly
-// make these fail too.
+// noteSuccess offers the values of a successful call of a Go package to later calls. The values of a failed call would
+// mostly make later calls fail too.
 func (r *Runner) noteSuccess(s *sequence.Step, m *Method, reply []byte) {
 	call := value.Call{Label: r.current, Center: m.Center, Arg: s.Arg, Reply: reply, Decoded: r.encodedValues(reply)}
 	call.Index = r.indexMessage(m)

@@ -10,8 +10,8 @@ import (
 )
 
 // Candid has no standard for errors. Besides the variant Err, updates refuse a call with false, null, a case such as
-// NotFound, a record with a flag, or a message. Walks must not build on such calls, and a verdict must not count them
-// as successes. The rules in this file are guesses, so no violation depends on them.
+// NotFound, a record with a flag, or a message. The search must not build on such calls, and a verdict must not count
+// them as successes. The rules in this file are guesses, so no violation depends on them.
 
 var (
 	// phrase matches a text of several words, which is more likely a message than an ID.
@@ -25,7 +25,8 @@ var (
 
 // refusals recognizes the replies with which updates refuse a call.
 type refusals struct {
-	// cases reports for the ID of a variant's case whether it is an error. It lacks the cases whose names do not tell.
+	// cases maps the ID of a variant's case to whether the case is an error. A case whose name suggests neither an
+	// error nor a success is absent.
 	cases map[uint32]bool
 	// errorOptions holds the cost centers of the methods that have returned an error message in an option. Their null
 	// means success.
@@ -136,6 +137,8 @@ func isShortText(reply []byte, p candid.Part, pattern *regexp.Regexp) bool {
 // hasFalseFlag reports whether the record parts[0] has a field such as ok or success that is false.
 func hasFalseFlag(reply []byte, parts []candid.Part) bool {
 	fields := parts[0].Type.Fields
+
+	// The parts whose parent is the record are its fields, in order.
 	for _, p := range parts {
 		if p.Parent != 0 {
 			continue

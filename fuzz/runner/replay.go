@@ -17,17 +17,25 @@ import (
 
 // replayOutcome is the outcome of one sequence on a new machine.
 type replayOutcome struct {
-	failure  *Counterexample // nil if nothing has failed
-	events   []Event
-	account  Account
-	skipped  int
-	stats    *Stats
+	// failure is nil if nothing has failed.
+	failure *Counterexample
+	events  []Event
+	// account describes the failure of a Go program.
+	account Account
+	// skipped counts the steps that did not apply.
+	skipped int
+	stats   *Stats
+	// executed counts the steps that ran, including the parts of compound steps.
 	executed uint64
 	// unfinished reports that calls between canisters were still outstanding at the end of the replay.
-	unfinished   bool
-	outOfTime    bool  // see Replay.OutOfTime
-	unresolved   []int // see Replay.Unresolved
-	refused      []int // see Replay.Refused
+	unfinished bool
+	// outOfTime is set if the replay ended early, because its clock would have passed LastTime.
+	outOfTime bool
+	// unresolved lists the steps, counted from 1, in which a reference did not resolve.
+	unresolved []int
+	// refused lists the steps, counted from 1, in which a user's call or an upgrade did not succeed.
+	refused []int
+	// firstRefusal names the method and the result of refused[0].
 	firstRefusal wording.Text
 }
 
@@ -67,15 +75,17 @@ func (t *Target) failsReplay(s *sequence.Sequence, f *Counterexample) bool {
 }
 
 // replayOn is replay on a new narrated runner whose Wanted is set.
-func (t *Target) replayOn(ctx context.Context, r *Runner, s *sequence.Sequence, only *Key) (out replayOutcome, err error) {
+func (t *Target) replayOn(ctx context.Context, r *Runner, s *sequence.Sequence,
+	only *Key) (out replayOutcome, err error) {
 	n := r.narrator
 	r.focus, r.selfCalls = only, r.selfCalls || s.SelfCalls
 	r.Ended = func() bool { return ctx.Err() != nil }
+
 	err = r.Begin()
 	steps := append(slices.Clip(s.Steps), sequence.Step{Action: sequence.Rest})
 	lines := sync.OnceValue(func() []string { return t.shownLines(s.Steps) })
 	for i := 0; i < len(steps) && err == nil; i++ {
-		// A saved sequence that ends in an upgrade is about that upgrade.
+		// A saved sequence that ends in an upgrade is about that upgrade, so a refusal of it is a violation.
 		r.upgradeAsked = only == nil && i == len(s.Steps)-1 && !s.FailOn.Has(sequence.ProblemState)
 		r.onUnresolved = func() { out.unresolved = append(out.unresolved, i+1) }
 		r.Stats.onRefusal = func(center int, result *fsm.Result) {
@@ -87,6 +97,7 @@ func (t *Target) replayOn(ctx context.Context, r *Runner, s *sequence.Sequence, 
 		}
 	}
 	r.onUnresolved = nil
+
 	if f, failed := errors.AsType[*Counterexample](err); failed {
 		out.failure, err = f, nil
 	} else if err == ErrCutShort {
@@ -94,6 +105,7 @@ func (t *Target) replayOn(ctx context.Context, r *Runner, s *sequence.Sequence, 
 		err = ctx.Err()
 		out.outOfTime = err == nil
 	}
+
 	out.events, out.stats, out.executed, out.unfinished = n.end(out.failure), r.Stats, r.Executed, len(r.Flights) > 0
 	if t.Config.Private != "" {
 		t.dropGoPrints(out.events)
@@ -132,7 +144,7 @@ func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*R
 	}
 	defer engine.Close()
 
-	// A generated file may repeat the entries of a later one.
+	// All given entries must be known first, since a generated file may repeat the entries of a later file.
 	for _, s := range sequences {
 		t.AddGiven(s)
 	}
@@ -148,7 +160,8 @@ func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*R
 		result.Replays = append(result.Replays, Replay{File: s.Name, Steps: len(s.Steps), Skipped: out.skipped,
 			Failed: out.failure != nil, Unfinished: out.unfinished && out.failure == nil, Events: out.events,
 			Unanswered: t.unanswered(&out), Unresolved: out.unresolved, OutOfTime: out.outOfTime,
-			Refused: out.refused, firstRefusal: out.firstRefusal, GoLines: t.goLines(s.Steps), missingMethod: s.Missing})
+			Refused: out.refused, firstRefusal: out.firstRefusal, GoLines: t.goLines(s.Steps),
+			missingMethod: s.Missing})
 		if out.failure != nil {
 			result.Violations = append(result.Violations, t.violationOf(s, &out))
 		}
@@ -197,7 +210,8 @@ func (t *Target) gapOf(s *sequence.Sequence, out *replayOutcome) string {
 	return ""
 }
 
-// callsMissing describes a sequence with the given sequence.Sequence.Missing.
+// callsMissing returns the clause for a sequence that calls a method which the module lacks (see
+// sequence.Sequence.Missing).
 func callsMissing(method string) string {
 	return "calls " + display.Shortened(method) + ", which the machine does not offer"
 }

@@ -12,8 +12,8 @@ import (
 // A replay holds if its bug was fixed, but also if its calls no longer reach the bug, as when the program issues other
 // IDs. It cannot tell these apart, so its verdict names the steps that were refused or did not apply.
 
-// noteRefusal records that the call or upgrade with the given cost center has not succeeded. step is the one in which
-// the result has arrived.
+// noteRefusal records that the call or upgrade with the given cost center has not succeeded. step is the number of the
+// step in which the result has arrived.
 func (out *replayOutcome) noteRefusal(t *Target, step, center int, result *fsm.Result) {
 	if len(out.refused) == 0 {
 		out.firstRefusal = t.refusalText(center, result)

@@ -23,25 +23,29 @@ import (
 // Result describes a finished search or replay.
 type Result struct {
 	Verdict verdict.Verdict `json:"verdict"`
-	// Clauses is the reason for the verdict, and Summary is its joined text. Conclude sets both, with Verdict.
-	Clauses     Summary `json:"-"`
-	Summary     string  `json:"summary"`
-	Seed        uint64  `json:"seed,omitempty"`
+	// Clauses is the reason for the verdict. Conclude sets it, with Verdict and Summary.
+	Clauses Summary `json:"-"`
+	// Summary is the joined text of Clauses.
+	Summary string `json:"summary"`
+	Seed    uint64 `json:"seed,omitempty"`
+	// Jobs is the number of workers of a search.
 	Jobs        int     `json:"jobs,omitempty"`
 	Steps       uint64  `json:"steps"`
 	Seconds     float64 `json:"seconds"`
 	Interrupted bool    `json:"interrupted,omitempty"`
 	// BurstSteps counts the steps of bursts. Steps includes them, unless the search had a limit on its steps.
 	BurstSteps uint64 `json:"burst_steps,omitempty"`
-	// Walked counts the entries that the walks of a native search have tried. Steps does not include them.
+	// Walked counts the entries that the walks in the native search of a raft.FSM have tried. Steps does not include
+	// them.
 	Walked uint64 `json:"walked,omitempty"`
-	// NotGenerated says why such a search could generate no entry, or is "".
+	// NotGenerated says why the native search of a raft.FSM could generate no entry, or is "".
 	NotGenerated string `json:"not_generated,omitempty"`
 
 	Violations []*Failure `json:"violations"`
 	Warnings   []*Failure `json:"warnings"`
-	Replays    []Replay   `json:"replays,omitempty"`
-	// FSMUpgrades has an entry for each raft.FSM with an old version. Their failures are among the others.
+	// Replays has an entry for each replayed file. It is nil for a search.
+	Replays []Replay `json:"replays,omitempty"`
+	// FSMUpgrades has an entry for each raft.FSM with an old version. Their failures are in Violations and Warnings.
 	FSMUpgrades []FSMUpgrade `json:"fsm_upgrades,omitempty"`
 	// Notes are sentences about what the search has left out.
 	Notes []string `json:"notes,omitempty"`
@@ -52,20 +56,22 @@ type Result struct {
 	// Raced counts the logs of raft.FSMs that ran under the race detector.
 	Raced int `json:"raced_logs,omitempty"`
 	// CutShort counts the executions that were undone because they were slow.
-	CutShort uint64     `json:"cut_short"`
-	Corpus   int        `json:"corpus"`
+	CutShort uint64 `json:"cut_short"`
+	// Corpus is the number of sequences in the corpus.
+	Corpus int `json:"corpus"`
+	// Timeline holds samples of the search's progress, oldest first.
 	Timeline []Progress `json:"timeline,omitempty"`
 
 	// CorpusFiles is zero unless the search began with files in its corpus folder.
 	CorpusFiles CorpusFiles `json:"corpus_files,omitzero"`
 	// OwnNotReached counts the user's own files among CorpusFiles.NotReached.
 	OwnNotReached int `json:"-"`
-	// UnitTests has an entry for each Go package whose tests the search has looked at. Recordable names those whose
-	// tests it would use.
-	UnitTests  []UnitTests `json:"unit_tests,omitempty"`
-	Recordable []string    `json:"-"`
+	// UnitTests has an entry for each Go package whose tests the search has looked at.
+	UnitTests []UnitTests `json:"unit_tests,omitempty"`
+	// Recordable names the Go packages whose tests a search would use.
+	Recordable []string `json:"-"`
 
-	// Terms word the text and the page for a user with Go packages.
+	// Terms holds the names of Go packages' methods in their source, for the text and the page.
 	Terms goterms.Terms `json:"-"`
 	// WithoutModule is set for a raft.FSM that ran natively. Summary and Notes then say all about its kinds of command.
 	WithoutModule bool `json:"-"`
@@ -76,35 +82,49 @@ type Result struct {
 	// Accepted has the directives //lockstep:accept of each Go package.
 	Accepted []*accept.Set `json:"-"`
 
-	notes           wording.Book   // the parts of Notes
-	leftOut         []string       // the methods of Go packages that no message can call
-	uncalled        []wording.Text // the methods for Go values, and Snapshot and Restore unless these were tested
-	unknownCommands []wording.Text // the methods whose commands have a type that was not found
-	onlyGiven       []wording.Text // the methods that accepted the user's commands, but no generated one
-	fsmGaps         Summary        // a caveat for each part of a raft.FSM that was not judged
+	// notes remembers the parts of each text in Notes (see NoteWording).
+	notes wording.Book
+	// leftOut lists the methods of Go packages that no message can call.
+	leftOut []string
+	// uncalled lists the methods that got no generated calls: those that expect Go values, and an untested Snapshot and
+	// Restore.
+	uncalled []wording.Text
+	// unknownCommands lists the methods for which the type of the commands was not found.
+	unknownCommands []wording.Text
+	// onlyGiven lists the methods that accepted the user's commands, but no generated command.
+	onlyGiven []wording.Text
+	// fsmGaps has a caveat for each part of a raft.FSM that was not judged.
+	fsmGaps Summary
 
-	// These are the sentences of AddTwinSummary, AddNativeRun and CountAccepted.
-	twinSentences, nativeRunSentences, acceptedSentence Summary
-	notices                                             []string // see NativeRunNotice
-	lacksNativeVerdict                                  bool     // a native judge has no verdict
+	// twinSentences holds the sentences of AddTwinSummary.
+	twinSentences Summary
+	// nativeRunSentences holds the sentences of AddNativeRun.
+	nativeRunSentences Summary
+	// acceptedSentence holds the sentence of CountAccepted.
+	acceptedSentence Summary
+	// notices holds the clauses of AddNotice.
+	notices []string
+	// lacksNativeVerdict is set if a native run has come to no verdict.
+	lacksNativeVerdict bool
 
-	// Outline is the advice for a lockstepFSM, if the search has called only the server around a machine. Its lines come
-	// from the module, and need escaping.
+	// Outline is the advice for a lockstepFSM, if the search has called only the server around a machine. Its lines
+	// come from the module, and need escaping.
 	Outline string `json:"-"`
 }
 
 // CorpusFiles counts the files of a corpus folder, and those that were not judged as a replay judges them.
 type CorpusFiles struct {
 	Total int `json:"total"`
-	// NotRunnable counts those that do not fit the application, and the user's own whose replay is undecided.
+	// NotRunnable counts the files that do not fit the application, and the user's own files whose replay is undecided.
 	NotRunnable int `json:"not_runnable"`
-	// NotReached counts those that a check did not finish within its limit, and generated ones whose replay is
+	// NotReached counts the files that a check did not finish within its limit, and generated files whose replay is
 	// undecided.
 	NotReached int `json:"not_reached"`
 }
 
-// RequireCorpus makes a pass undecided if a file of the corpus was not judged, since that may be the test of a fixed
-// bug. A generated file may be too long for its checks. It must be called after all judges.
+// RequireCorpus makes a pass undecided if a file of the corpus was not judged, since that file may be the test of a
+// fixed bug. It excuses a generated file that the checks did not finish, which may just be too long. It must be called
+// after all judges.
 func (r *Result) RequireCorpus() {
 	switch c := r.CorpusFiles; {
 	case r.Verdict != verdict.Held:
@@ -118,11 +138,11 @@ func (r *Result) RequireCorpus() {
 	}
 }
 
-// Wording returns Summary with its parts.
+// Wording returns Summary as a wording.Text, which can be rendered in the terms of a Go package.
 func (r *Result) Wording() wording.Text { return r.Clauses.Wording() }
 
-// JSON returns the value that --json prints, with the names in the source of a Go package. report is the path of the
-// page, or "".
+// JSON returns the value that --json prints, in which the methods of a Go package have their names from its source.
+// report is the path of the HTML page, or "".
 func (r *Result) JSON(report string) any {
 	shown := *r
 	shown.Canisters = slices.Clone(r.Canisters)
@@ -171,7 +191,7 @@ func (r *Result) Conclude(v verdict.Verdict, reason Summary) {
 // ConcludeViolation makes f the reason for the verdict Violation.
 func (r *Result) ConcludeViolation(f *Failure) { r.Conclude(verdict.Violation, Say("%s", f.Wording())) }
 
-// NoteWording returns one of Notes with its parts.
+// NoteWording returns one of Notes as a wording.Text.
 func (r *Result) NoteWording(note string) wording.Text { return wording.Of(&r.notes, note) }
 
 func (r *Result) addNote(note wording.Text) {
@@ -182,58 +202,66 @@ func (r *Result) addNote(note wording.Text) {
 type Failure struct {
 	Problem  sequence.Problem `json:"problem"`
 	Canister string           `json:"canister"`
-	// Subject and Reason together form a sentence, such as "app.invariant_ok" and "is false". Control codes in them are
-	// escaped.
+	// Subject names what has failed, such as "app.invariant_ok". Its control codes are escaped.
 	Subject string `json:"subject"`
-	Reason  string `json:"reason"`
+	// Reason continues the sentence that Subject begins, such as "is false". Its control codes are escaped.
+	Reason string `json:"reason"`
 	// Steps is the length of the failing sequence. Each repetition of a repeated call counts as a step.
 	Steps int `json:"steps"`
-	// ShrunkFrom is the length of the sequence before shrinking. ShrinkingCut reports that shrinking stopped before it
-	// was complete, usually because its budget ran out.
-	ShrunkFrom   int  `json:"shrunk_from,omitempty"`
+	// ShrunkFrom is the length of the sequence before shrinking.
+	ShrunkFrom int `json:"shrunk_from,omitempty"`
+	// ShrinkingCut reports that shrinking stopped before it was complete, usually because its budget ran out.
 	ShrinkingCut bool `json:"shrinking_cut,omitempty"`
 	// FoundAfter is the time from the start of the search, in seconds.
 	FoundAfter float64 `json:"found_after,omitempty"`
 	// Native is set if the calls came from unit tests or the native search, so that the seed may not repeat them.
 	Native bool `json:"native,omitempty"`
-	// Findings has the names of a Go package's failure, for //lockstep:accept. Generated has the numbers of its steps
-	// whose entries neither a test nor the user has given.
-	Findings  []accept.Finding `json:"-"`
-	Generated []int            `json:"generated,omitempty"`
+	// Findings holds the names by which //lockstep:accept can accept the failure of a Go package.
+	Findings []accept.Finding `json:"-"`
+	// Generated lists the numbers of the steps whose entries neither a test nor the user has given.
+	Generated []int `json:"generated,omitempty"`
 	// Accept has the directives for Findings. Result.Arrange sets it.
 	Accept []string `json:"accept,omitempty"`
-	// Cause has the user's lines that read a source or panic, or is "". Suspects has those Findings that probably
-	// cause the others.
-	Cause    string           `json:"-"`
+	// Cause lists the user's lines that read a source of nondeterminism or panic, separated by spaces. It may be "".
+	Cause string `json:"-"`
+	// Suspects holds the Findings that probably cause the others.
 	Suspects []accept.Finding `json:"-"`
-	// Field is set if only memory has shown the failure. Findings then have shapes.
+	// Field is nil unless the failure is a field difference, which only memory has shown. Findings then have shapes.
 	Field *Field `json:"field,omitempty"`
-	// InGetter is set if a guessed getter has shown such a field. Like a row, that ends no search.
+	// InGetter is set if only a guessed getter has shown a differing field. Like a field difference, that ends no
+	// search.
 	InGetter bool `json:"-"`
 	// CrossesVersions is set for a failure of an FSMUpgrade.
 	CrossesVersions bool `json:"-"`
 	// IsUpgradeDifference is set if --fail-on upgrade-differences decides whether it is a violation.
 	IsUpgradeDifference bool `json:"-"`
 	// Confirmed reports that the violation occurred again on a new state machine without coverage instrumentation.
-	// Events describes that run, step by step.
-	Confirmed bool    `json:"confirmed,omitempty"`
-	Events    []Event `json:"events,omitempty"`
+	Confirmed bool `json:"confirmed,omitempty"`
+	// Events describes that second run, step by step.
+	Events []Event `json:"events,omitempty"`
 	// Account describes the steps in the terms of a Go program.
 	Account
-	// Lines are the steps in the syntax of a saved sequence, and Text is the whole file to save.
+	// Lines holds the steps in the syntax of a saved sequence.
 	Lines []string `json:"lines"`
-	Text  []byte   `json:"-"`
-	// Name is a suggested file name, without extension. The caller sets File to the path where it saved Text, and Again
-	// to the command that replays it.
-	Name  string `json:"-"`
-	File  string `json:"file,omitempty"`
+	// Text is the whole file to save.
+	Text []byte `json:"-"`
+	// Name is a suggested file name, without extension.
+	Name string `json:"-"`
+	// File is the path of the saved or replayed sequence. The caller that saves Text sets it.
+	File string `json:"file,omitempty"`
+	// Again is the command that replays File. The caller sets it.
 	Again string `json:"again,omitempty"`
-	// Key identifies the defect, if Subject does not.
+	// Key identifies the defect, if Subject does not. Only the native judge sets it.
 	Key string `json:"-"`
 
-	subject, reason wording.Text // the parts of Subject and Reason
-	goLines         []string     // see Target.goLines
-	mergedDiffs     []*Failure   // the rows of other checks that Arrange has merged into this one
+	// subject is Subject as a wording.Text.
+	subject wording.Text
+	// reason is Reason as a wording.Text.
+	reason wording.Text
+	// goLines is like Lines, with calls as Go would write them. It is nil without a Go package.
+	goLines []string
+	// mergedDiffs holds the field differences of other checks that Arrange has merged into this one.
+	mergedDiffs []*Failure
 }
 
 // Replay describes one replayed file.
@@ -256,43 +284,49 @@ type Replay struct {
 	Events     []Event `json:"events"`
 	// GoLines are the steps in the terms of Go packages, or nil if there is none.
 	GoLines []string `json:"-"`
-	// missingMethod is sequence.Sequence.Missing.
+	// missingMethod is the first called method that the module of a raft.FSM lacks, or "".
 	missingMethod string
 	Orders        Orders `json:"-"`
 
-	firstRefusal wording.Text // the method and the result of Refused[0]
+	// firstRefusal names the method and the result of Refused[0].
+	firstRefusal wording.Text
 }
 
 // Orders describes the runs of a replay in further map orders.
 type Orders struct {
-	// Held counts those that were judged to their end without a failure.
-	Tried, Held int
-	// Unjudged has the problems that fail the replay, but that these runs do not look for.
+	// Tried counts the runs.
+	Tried int
+	// Held counts the runs that were judged to their end without a failure.
+	Held int
+	// Unjudged lists the problems that would fail the replay, but that these runs do not look for.
 	Unjudged sequence.Set[sequence.Problem]
 }
 
 // CanisterResult describes how well one canister was tested.
 type CanisterResult struct {
-	Name       string                `json:"name"`
-	Principal  string                `json:"principal"`
-	Properties []NamedCounts         `json:"properties"`
-	Ignored    []appproperty.Ignored `json:"ignored,omitempty"`
-	Methods    []NamedCounts         `json:"methods"`
-	Upgrades   Counts                `json:"upgrades"`
-	// Taken is the number of control-flow edges that were covered, and Edges the number of all. Both are sums over
-	// Functions, which is empty if the module ran without coverage instrumentation.
-	Taken     int                `json:"edges_taken"`
-	Edges     int                `json:"edges"`
+	Name       string        `json:"name"`
+	Principal  string        `json:"principal"`
+	Properties []NamedCounts `json:"properties"`
+	// Ignored lists the methods that are named like properties but are none, with the reasons.
+	Ignored  []appproperty.Ignored `json:"ignored,omitempty"`
+	Methods  []NamedCounts         `json:"methods"`
+	Upgrades Counts                `json:"upgrades"`
+	// Taken is the number of control-flow edges that were covered, summed over Functions.
+	Taken int `json:"edges_taken"`
+	// Edges is the number of all edges, summed over Functions.
+	Edges int `json:"edges"`
+	// Functions is empty if the module ran without coverage instrumentation.
 	Functions []FunctionCoverage `json:"-"`
 	// Go reports that the module is a built Go package, whose runtime has no probes.
 	Go bool `json:"-"`
-	// FSM is nil unless it is a raft.FSM.
+	// FSM is nil unless the program is a raft.FSM.
 	FSM *metadata.FSM `json:"-"`
 	// Statements is the sum over Files. Both are set only by a search of a Go package that was given as source.
 	Statements *StatementCoverage `json:"statements,omitempty"`
 	Files      []FileCoverage     `json:"-"`
-	// Blocks and Unreached are as in SumBlocks. Only a native search sets them, and it counts only the code below Apply.
-	Blocks    []Block `json:"-"`
+	// Blocks holds the coverage of the code below Apply. Only the native search of a raft.FSM sets it.
+	Blocks []Block `json:"-"`
+	// Unreached lists the places in Blocks that never ran, the largest first (see SumBlocks).
 	Unreached []Place `json:"unreached,omitempty"`
 
 	moduleFlags string // see Canister.ModuleFlags
@@ -310,7 +344,8 @@ type NamedCounts struct {
 
 	// invalidPassed is the part of Passed that had invalid bytes or an unknown kind of command.
 	invalidPassed uint64
-	refusal       refusalSummary
+	// refusal summarizes how the method was refused (obstacle.go).
+	refusal refusalSummary
 	// byBranch is set if Commands are the branches of the Apply of a raft.FSM.
 	byBranch bool
 }
@@ -318,7 +353,7 @@ type NamedCounts struct {
 // Sentence returns a one-line description of the failure that includes the length of the failing sequence.
 func (f *Failure) Sentence() string { return f.Wording().String() }
 
-// Wording returns Sentence with its parts.
+// Wording returns Sentence as a wording.Text.
 func (f *Failure) Wording() wording.Text {
 	after := "after " + display.Count(uint64(f.Steps), "step")
 	if f.Steps == 0 {
@@ -327,6 +362,8 @@ func (f *Failure) Wording() wording.Text {
 	if f.ShrunkFrom > f.Steps {
 		after += " (shrunk from " + display.Count(uint64(f.ShrunkFrom), "") + ")"
 	}
+
+	// In a reason such as "traps: TEXT", the length goes before the text.
 	if verb, text, found := f.reason.Edited(f.Reason).Cut(": "); found {
 		return wording.Format("%s %s %s: %s", f.SubjectWording(), verb, after, text)
 	}
@@ -338,7 +375,7 @@ func (f *Failure) Brief() wording.Text {
 	return wording.Format("%s %s", f.SubjectWording(), f.reason.Edited(f.Reason))
 }
 
-// SubjectWording returns Subject with its parts.
+// SubjectWording returns Subject as a wording.Text.
 func (f *Failure) SubjectWording() wording.Text { return f.subject.Edited(f.Subject) }
 
 // maxScenario limits the number of lines that EventLines returns.
@@ -387,7 +424,7 @@ func (t *Target) Describe(f *Counterexample) *Failure {
 		s.FailOn = append(s.FailOn, sequence.ProblemSnapshots)
 	}
 
-	// A refusal ends in the line that accepts the loss.
+	// The refusal of an upgrade is not shortened, since it ends in the directive that accepts the loss.
 	reason := f.reason.String()
 	if !gobuild.IsRefusal(reason) || len(reason) > maxRefusalBytes {
 		reason = display.Shortened(reason)

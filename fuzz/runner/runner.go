@@ -15,37 +15,50 @@ import (
 // ErrSkipped reports that a step does not apply to the current state. Nothing has changed.
 var ErrSkipped = errors.New("the step does not apply")
 
-// Flight is an outstanding inter-canister call.
+// Flight is an outstanding inter-canister call. While a user's call, a timer or a heartbeat runs, a Flight without a
+// Key stands for it.
 type Flight struct {
 	Key fsm.CallKey
-	// A later step refers to this call by the next four fields: the callee, the method, the label of the step that made
-	// the call (of), and the number of that step's earlier calls of the method (nth).
-	Canister, method string
-	of, nth          int
-	self             bool // a canister calls itself
-	oneWay           oneWay
+	// Canister is the name of the callee. A later step refers to the call by Canister, method, of and nth.
+	Canister string
+	// method is the called method.
+	method string
+	// of is the label of the step that made the call.
+	of int
+	// nth is the number of that step's earlier calls of the same method.
+	nth int
+	// self is set if a canister calls itself.
+	self   bool
+	oneWay oneWay
 	// center is the cost center (see budget) of the user's call, timer or heartbeat that led to this call.
 	center int
-	paid   bool // that user's call had cycles attached
+	// paid is set if the user's call that led to this call had cycles attached.
+	paid bool
 	// goPackage is set for a user's call to a Go package, which makes no further calls.
 	goPackage bool
-	// update is the method of a user's call, and message its argument. Both are nil for any other call.
-	update  *Method
+	// update is the method of a user's call, or nil for any other call.
+	update *Method
+	// message is the argument of a user's call, or nil for any other call.
 	message []byte
-	// arg is the call's argument, and user the user whose call led to it, if any. They are used only to describe the
-	// sequence.
-	arg  []byte
+	// arg is the argument of an inter-canister call. It serves only to describe the sequence.
+	arg []byte
+	// user names the user whose call led to this call, if any. It serves only to describe the sequence.
 	user string
 }
 
 // Position is the part of a saved state that the runner keeps outside the state machine. Its slices are immutable.
 type Position struct {
-	Trace   *sequence.Trace
-	Flights []Flight // oldest first
-	Values  *value.List
-	Calls   *value.Call
-	Labels  int // the highest step label assigned so far
-	// indexes is nil, or has one for each of Target.Apps.
+	// Trace holds the steps applied so far.
+	Trace *sequence.Trace
+	// Flights lists the outstanding inter-canister calls, oldest first.
+	Flights []Flight
+	// Values holds earlier arguments and replies, from which generated arguments take values.
+	Values *value.List
+	// Calls lists the successful calls of Go packages, newest first. References name their replies.
+	Calls *value.Call
+	// Labels is the highest step label assigned so far.
+	Labels int
+	// indexes tracks the log indexes of raft.FSMs. It is nil, or has an element for each of Target.Apps.
 	indexes []LogIndex
 }
 
@@ -65,18 +78,20 @@ type Runner struct {
 	engine   *canister.Engine
 	machine  *fsm.Machine
 	Explorer *fsm.Explorer
-	First    State
+	// First is the initial state, after all canisters were installed.
+	First State
 	// Canisters describes the current state.
 	Canisters []fsm.ExploredCanister
-	// SelfCalls allows faults in a canister's calls to itself.
+	// selfCalls allows faults in a canister's calls to itself.
 	selfCalls bool
 	// upgradeAsked is set while a replay applies the upgrade that its sequence is about.
 	upgradeAsked bool
 	// onUnresolved, if not nil, is called for a step that keeps a saved value because its reference does not resolve.
 	onUnresolved func()
-	// current is the label of the step that is being applied. issued lists the calls that it has made.
+	// current is the label of the step that is being applied.
 	current int
-	issued  []Flight
+	// issued lists the inter-canister calls that the current step has made.
+	issued []Flight
 	// Expand makes the trace record the individual parts of a compound step, such as a repeated call, so that the
 	// shrinker can remove them one by one.
 	Expand bool
@@ -86,33 +101,37 @@ type Runner struct {
 	Ended func() bool
 	// SkipsChecks, if not nil, is asked after each step whether to leave out the check of the invariants.
 	SkipsChecks func() bool
-	// SkipsRefused skips the calls with a value that an unmarshaler refuses. Refused counts them.
+	// SkipsRefused makes Apply skip the calls with a value that an unmarshaler refuses (unmarshalers.go).
 	SkipsRefused bool
-	Refused      uint64
-	// Compare, if not nil, takes the place of a rest.
+	// Refused counts the calls that were skipped for that reason.
+	Refused uint64
+	// Compare, if not nil, runs in place of a step Rest. Package twin shrinks its failures through it.
 	Compare Comparison
 
-	// Kept returns the saved states that are still needed. The pages of all others are freed when the number of pages
-	// reaches collectAt.
-	Kept      func() []fsm.SavedState
+	// Kept, if not nil, returns the saved states that are still needed. Collect frees the pages of all others.
+	Kept func() []fsm.SavedState
+	// collectAt is the number of pages at which Collect runs next.
 	collectAt uint64
-	Pages     uint64
+	// Pages is the number of allocated memory pages after the last step.
+	Pages uint64
 
-	// upgradeWitness compares fields across upgrades, and witnessWork is what that has cost.
-	upgradeWitness   defect.UpgradeWitness
+	// upgradeWitness compares the fields of a Go package across upgrades (fields.go).
+	upgradeWitness defect.UpgradeWitness
+	// fieldCompareWork is the work of those comparisons. Work does not include it.
 	fieldCompareWork uint64
 
-	// entries follows the entries of a raft.FSM. accepted has the hashes of those that succeeded without having a form.
-	entries          *entryObserver
+	// entries observes which branches the current entry of a raft.FSM runs (entries.go).
+	entries *entryObserver
+	// succeededEntries holds the hashes of the entries that have succeeded without having an inferred form.
 	succeededEntries map[uint64]bool
-	// panickingKinds has the kinds of command that have never succeeded, and whose panics give warnings.
+	// panickingKinds lists the kinds of command that have never succeeded, and whose panics give warnings.
 	panickingKinds []*Method
 
 	Watch    Watch
 	Stats    *Stats
 	narrator *narrator // nil unless the steps are to be described
 
-	// guessedMachines has the machines whose creation may have left a field nil, by their names.
+	// guessedMachines holds the raft.FSMs whose guessed constructor may have left a field nil, by name (unset.go).
 	guessedMachines map[string]*guessedMachine
 }
 
@@ -132,6 +151,7 @@ func (t *Target) NewRunner(cfg fsm.Config) (*Runner, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	r := &Runner{Target: t, engine: cfg.Engine, machine: m, Explorer: fsm.NewExplorer(m),
 		selfCalls: t.Config.SelfCalls, Stats: NewStats(t), entries: entries, succeededEntries: map[uint64]bool{}}
 	if t.Config.Outcalls != nil {
@@ -144,6 +164,7 @@ func (t *Target) NewRunner(cfg fsm.Config) (*Runner, error) {
 	r.refresh()
 	r.Pages = r.Explorer.Pages()
 	r.collectAt = r.Pages + LeastCollect
+
 	// A restored state may have outstanding calls. Track them, so that they can be finished first.
 	for _, key := range r.Explorer.Calls() {
 		r.Flights = append(r.Flights, Flight{Key: key, Canister: "?", method: "?"})
@@ -151,6 +172,7 @@ func (t *Target) NewRunner(cfg fsm.Config) (*Runner, error) {
 	if err := r.drain(func() bool { return false }); err != nil {
 		return nil, errors.Join(err, m.Close())
 	}
+
 	r.First, r.Executed = r.Save(), 0
 	r.saveGuessedMachines()
 	return r, nil
@@ -160,8 +182,10 @@ func (r *Runner) Close() error { return r.machine.Close() }
 
 func (r *Runner) refresh() { r.Canisters = r.Explorer.Canisters(r.Canisters[:0]) }
 
+// Save returns the current state. Collect frees its pages unless Kept returns its Machine.
 func (r *Runner) Save() State { return State{r.Position, r.Explorer.Save()} }
 
+// Restore returns the runner to a saved state. The counts and the budget go on.
 func (r *Runner) Restore(s *State) error {
 	r.Position = s.Position
 	r.bypasses = nil
@@ -303,6 +327,8 @@ func (r *Runner) execute(s *sequence.Step, from Flight, do explorerStep) (result
 	steering := fsm.Steering{TrapCallback: s.Trap, Seed: uint64(s.Number), Cycles: fsm.Cycles{Lo: s.Cycles}}
 	r.answerWanted = s.Answer
 	r.answerUsed = 0
+
+	// With a full queue, the s.Full-th call that the canister tries fails, as do all later ones.
 	if s.Full > 0 {
 		self := r.runsIn(s, &from)
 		steering.QueueFull = func(c *canister.Call) bool {
@@ -347,8 +373,8 @@ func (r *Runner) runsIn(s *sequence.Step, f *Flight) []byte {
 	return canister.Principal(uint64(id))
 }
 
-// recordExecution records one execution: its outcome, its reply as a source of values, and the calls that it made. from is
-// the call or task that caused it.
+// recordExecution records one execution: its outcome, its reply as a source of values, and the calls that it made.
+// from is the call or task that caused it.
 func (r *Runner) recordExecution(x *fsm.Execution, from *Flight) {
 	r.observe(x, from)
 	if from.paid && !x.Outcome.CyclesAccepted.IsZero() {
@@ -357,6 +383,7 @@ func (r *Runner) recordExecution(x *fsm.Execution, from *Flight) {
 	if x.Outcome.Status == canister.Replied && !from.goPackage {
 		r.noteReply(x.Outcome.Reply)
 	}
+
 	for i, call := range x.Outcome.Calls {
 		f := Flight{Key: x.FirstCall, Canister: r.nameOf(call.Callee), method: call.Method, of: r.current,
 			center: from.center, paid: from.paid, arg: call.Arg, user: from.user}
@@ -367,6 +394,8 @@ func (r *Runner) recordExecution(x *fsm.Execution, from *Flight) {
 				f.nth = earlier.nth + 1
 			}
 		}
+
+		// Saved states share the slice, so the first append must copy it.
 		if i == 0 {
 			r.Flights = slices.Clip(r.Flights)
 		}
@@ -374,9 +403,12 @@ func (r *Runner) recordExecution(x *fsm.Execution, from *Flight) {
 	}
 }
 
-// Watch holds the result of a user's call that a walk waits for.
+// Watch captures the result of a user's call for the runner's user, who sets Center before Apply and reads Result
+// afterwards.
 type Watch struct {
+	// Center is the cost center of the method to watch.
 	Center int
+	// Result is the latest result of that method.
 	Result fsm.Result
 }
 

@@ -9,13 +9,15 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// If New returns the server around a raft.FSM, a search calls that in place of the machine. The server lacks its Raft
-// and its disk, so a search without properties has then judged nothing that the user has meant.
+// A package's New may return the server around a raft.FSM, and a search then calls that server in place of the machine.
+// In a module, the server lacks its Raft and its disk. So a search without properties has judged nothing that the user
+// has meant. This file recognizes that case, which makes the verdict undecided.
 
-// serverSign returns a clause if the counts of a program show it to be such a server, and otherwise "".
+// serverSign is one test for such a server. It returns a clause with its evidence from the counts of a program, or "".
 type serverSign func(*App, *CanisterResult) string
 
-// mistakenServer returns the reason against a pass if a sign shows such a server, and the outline of its lockstepFSM.
+// mistakenServer returns the reason for an undecided verdict if one of the signs shows that a program is such a server.
+// outline is then the advice for writing its lockstepFSM.
 func (t *Target) mistakenServer(r *Result, signs ...serverSign) (reason wording.Text, outline string) {
 	hasProperty := func(c CanisterResult) bool { return len(c.Properties) > 0 }
 	if r.Replays != nil || slices.ContainsFunc(r.Canisters, hasProperty) {
@@ -38,8 +40,8 @@ func (t *Target) mistakenServer(r *Result, signs ...serverSign) (reason wording.
 	return nil, ""
 }
 
-// updatesPanic is a serverSign. It errs towards a pass: a program that merely refuses most calls may be the one that
-// the user has meant.
+// updatesPanic is the serverSign that more than half of the updates never succeed, and mostly panic on nil. It errs
+// towards a pass: a program that merely refuses most calls may be the one that the user has meant.
 func updatesPanic(_ *App, c *CanisterResult) string {
 	updates, unusable := 0, 0
 	for _, m := range c.Methods {
@@ -58,7 +60,8 @@ func updatesPanic(_ *App, c *CanisterResult) string {
 	return fmt.Sprintf("%d of its %d updates panic on nil", unusable, updates)
 }
 
-// mostlyPanicsOnNil reports whether nine in ten calls did. Fewer may be those that got nil as an argument.
+// mostlyPanicsOnNil reports whether at least nine in ten calls have dereferenced nil. A smaller share may be just the
+// calls that got nil as an argument.
 func (c *Counts) mostlyPanicsOnNil() bool {
 	var panics uint64
 	for _, e := range c.errors {
@@ -69,7 +72,8 @@ func (c *Counts) mostlyPanicsOnNil() bool {
 	return panics > 0 && 10*panics >= 9*c.Calls
 }
 
-// proposalsFail is a serverSign. A user who names calls, checks or an upgrade has meant this program.
+// proposalsFail is the serverSign that none of the methods that propose to Raft has succeeded. It does not apply if the
+// user has named calls, checks or an upgrade, since that user has meant this program.
 func (t *Target) proposalsFail(a *App, c *CanisterResult) string {
 	isUpgraded := func(k Canister) bool { return k.Old != nil && !k.Restored }
 	if len(t.Config.Calls)+len(t.Config.FailOn) > 0 || slices.ContainsFunc(t.Config.Canisters, isUpgraded) {

@@ -32,7 +32,8 @@ func TestAServerWhoseProposalsFail(t *testing.T) {
 		undecided bool
 	}{
 		{name: "errors", undecided: true, change: func(*Target, *Result) {}},
-		{name: "false", undecided: true, change: func(_ *Target, r *Result) { r.Canisters[0].Methods[1].guessedRefusals = 9 }},
+		{name: "false", undecided: true,
+			change: func(_ *Target, r *Result) { r.Canisters[0].Methods[1].guessedRefusals = 9 }},
 		{name: "one succeeds", change: func(_ *Target, r *Result) { r.Canisters[0].Methods[1].Counts = works }},
 		{name: "none proposes", change: func(t *Target, _ *Result) {
 			t.Apps[0].Wasm = moduleWith(metadata.Twins{OtherFSMs: []string{"adapter"}})

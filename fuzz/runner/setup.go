@@ -58,11 +58,14 @@ func (t *Target) NewMachine(cfg fsm.Config) (*fsm.Machine, error) {
 // saved sequence sees the same keys when it is replayed.
 var keySecret = sha256.Sum256([]byte("lockstep fuzz keys"))
 
+// setUp brings a new machine to the initial state: it restores or bootstraps it, and installs the canisters.
 func (t *Target) setUp(m *fsm.Machine) error {
 	start := startTime
 	if t.Config.Start != 0 {
 		start = t.Config.Start - 1 // the bootstrap entry takes a nanosecond
 	}
+
+	// Each message gets a round of its own.
 	apply := func(msg fsm.Message) (fsm.Result, error) {
 		status := m.Status()
 		round := &fsm.Round{Time: cmp.Or(status.Time, start), Messages: []fsm.Message{msg}}
@@ -72,18 +75,21 @@ func (t *Target) setUp(m *fsm.Machine) error {
 		}
 		return r.Results[0], nil
 	}
+
 	bootstrap := fsm.Charter{Cluster: fsm.ClusterIdentity{1}, Rules: fsm.NewestRules}
 	if t.Config.Restore != nil {
 		if err := t.Config.Restore(m); err != nil {
 			return err
 		}
 	}
+
 	// Move to the newest rule set, as a real cluster would after its bootstrap or restore.
 	if m.Rules() < fsm.NewestRules {
 		if _, err := apply(bootstrap.Message().WithSecret(keySecret)); err != nil {
 			return err
 		}
 	}
+
 	for _, a := range t.Apps {
 		if err := t.install(a, apply); err != nil {
 			return err
@@ -108,6 +114,7 @@ func (t *Target) install(a *App, apply func(fsm.Message) (fsm.Result, error)) er
 			return first.NotInstalled(r.Status, r.Text)
 		}
 	}
+
 	if a.Limits == "" {
 		return nil
 	}

@@ -9,6 +9,9 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 )
 
+// A simple step runs at most one message: a user's call, a timer or heartbeat, a stop or start, or the delivery of a
+// call between canisters. compound.go builds the other steps from these.
+
 // call runs a user's update call or query. It returns ErrSkipped if the canister is not running or lacks the method.
 func (r *Runner) call(s *sequence.Step) error {
 	c := r.Named(s.Canister)
@@ -24,12 +27,16 @@ func (r *Runner) call(s *sequence.Step) error {
 	if err := r.skipRefused(release, m, arg); err != nil {
 		return err
 	}
+
+	// A Go package offers its arguments to later calls only after a success (see noteSuccess).
 	if !m.goPackage {
 		r.Values = r.Values.WithMessage(s.Arg)
 	}
 	if s.Inert = true; m.Query {
 		return r.query(s, c, m, arg)
 	}
+
+	// A call with cycles comes from a canister, so canister_inspect_message does not see it.
 	msg := fsm.Message{Kind: fsm.KindUpdate, Caller: s.Caller, Canister: s.Canister, Method: m.Export, Arg: arg}
 	if s.Cycles > 0 {
 		r.Payments[m.Center].Offered++
@@ -38,6 +45,7 @@ func (r *Runner) call(s *sequence.Step) error {
 		r.narrator.notAccepted(s)
 		return err
 	}
+
 	from := Flight{center: m.Center, paid: s.Cycles > 0, goPackage: m.goPackage, update: m, message: arg}
 	if r.narrator != nil {
 		from.user = r.UserName(s.Caller)
@@ -85,6 +93,7 @@ func (r *Runner) query(s *sequence.Step, c *fsm.ExploredCanister, m *Method, arg
 	} else if succeeded {
 		r.noteSuccess(s, m, result.Reply)
 	}
+
 	// A query has no state to clean up, so a trap is a valid way to pass on the reject of a stopped callee.
 	trapped := result.Status == fsm.StatusTrapped && !r.mayCallStopped(m) && !r.acceptsTrap(m, arg, result.Text)
 	r.observeEnd(c, site{text: m.String(), key: r.groupOf(c.Name) + "." + m.Export},
@@ -93,6 +102,7 @@ func (r *Runner) query(s *sequence.Step, c *fsm.ExploredCanister, m *Method, arg
 	return nil
 }
 
+// runQuery runs q within the budget of the method m.
 func (r *Runner) runQuery(m *Method, q fsm.Query) (result fsm.Result, err error) {
 	err = r.run(m.Center, false, func(maxFuel uint64) (_ uint64, err error) {
 		result, err = r.Explorer.Query(q, maxFuel)
@@ -106,6 +116,7 @@ func (r *Runner) TimerDue(c *fsm.ExploredCanister) bool {
 	return c.Life == fsm.Running && c.Timer != 0 && c.Timer <= uint64(r.Explorer.Time())
 }
 
+// HasHeartbeat reports whether c is running and exports a heartbeat.
 func HasHeartbeat(c *fsm.ExploredCanister) bool {
 	return c.Life == fsm.Running && c.Module.Has(canister.EntryHeartbeat)
 }
@@ -201,12 +212,15 @@ func (r *Runner) deliver(s *sequence.Step) error {
 	return ErrSkipped
 }
 
+// deliverTo applies the step s to the outstanding call r.Flights[i].
 func (r *Runner) deliverTo(i int, s *sequence.Step) error {
 	f := r.Flights[i]
 	status := r.Explorer.Call(f.Key)
 	if !r.Allows(&f, &status, s.Action) {
 		return ErrSkipped
 	}
+
+	// The trace records an injected trap only where a callback can have one.
 	s.Inert = s.Action == sequence.Drop && !status.Waiting
 	s.Trap = s.Trap && s.Action != sequence.Run && s.Action != sequence.Drop && (r.selfCalls || !f.self)
 	result, err := r.execute(s, f, func(steering fsm.Steering) (fsm.StepResult, error) {
@@ -215,13 +229,18 @@ func (r *Runner) deliverTo(i int, s *sequence.Step) error {
 	if err != nil {
 		return err
 	}
+
+	// A call is over once its caller has a response and its request is no longer queued.
 	after := r.Explorer.Call(f.Key)
 	if !after.Waiting && !after.Requested {
 		r.Flights = slices.Concat(r.Flights[:i], r.Flights[i+1:])
 	}
+
+	// The management canister can change any canister.
 	if s.Action == sequence.Run && f.Canister == fsm.ManagementCanister {
 		r.changedAll = true
 	}
+
 	for j := range result.Completed {
 		// Count only results for which code ran. A completed stop request uses no fuel.
 		if done := &result.Completed[j].Result; done.Fuel > 0 {

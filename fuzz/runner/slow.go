@@ -9,16 +9,18 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// A property that is too slow in one state is mostly too slow in all that follow. So a search warns of that state and
-// ends its sequence, and the property goes on judging the other sequences.
+// A slow state is one in which a property's query runs out of fuel or of its budget. The property is then mostly too
+// slow in all states that follow. So a search warns of a slow state and ends its sequence, and the property goes on
+// judging the other sequences.
 
-// errSlowState ends a step that has reached such a state. Unlike a step that is cut short, it has taken effect, so
-// Apply adds it to the trace before it returns ErrCutShort.
+// errSlowState ends a step that has reached a slow state. Unlike a step that is cut short, the step has taken effect,
+// so Apply adds it to the trace before it returns ErrCutShort.
 var errSlowState = errors.New("a property is too slow in this state")
 
-// Slow states are rare while there are at most rareSlowStates, and one more for each answersPerSlowState answers.
 const (
-	rareSlowStates      = 20
+	// rareSlowStates is the number of a property's slow states that always count as rare.
+	rareSlowStates = 20
+	// answersPerSlowState is the number of the property's answers that allow one more rare slow state.
 	answersPerSlowState = 10
 )
 
@@ -47,6 +49,7 @@ func (r *Runner) noteSlowState(p *Method) {
 	}
 	r.report(slowState(p))
 
+	// The sequence goes on if slow states are frequent, goes on for a while without the property, or ends here.
 	switch {
 	case count.oftenSlow():
 	case count.bypassed*answersPerBypass <= count.Calls:
@@ -56,12 +59,21 @@ func (r *Runner) noteSlowState(p *Method) {
 	}
 }
 
-// The other checks must see large states too. So some sequences end only bypassChecks later, and go on without the slow
-// property. That costs it about one check for each answersPerBypass answers.
-const bypassChecks, answersPerBypass = 16, 40
+const (
+	// bypassChecks is the number of checks for which some sequences go on without a slow property before they end. The
+	// other checks must see large states too.
+	bypassChecks = 16
+	// answersPerBypass limits those sequences: the property misses about one check for this many answers.
+	answersPerBypass = 40
+)
 
-// bypass counts the checks of a slow property that the current sequence may still leave out.
-type bypass struct{ center, left int }
+// bypass is a slow property that the current sequence goes on without.
+type bypass struct {
+	// center is the property's cost center.
+	center int
+	// left is the number of checks that may still be left out.
+	left int
+}
 
 // bypassed reports whether this check of p is left out, and counts it. The last such check ends the sequence.
 func (r *Runner) bypassed(p *Method) bool {

@@ -15,9 +15,10 @@ import (
 
 // Counts holds the outcomes of the calls of a method, the checks of a property or the upgrades of a canister.
 type Counts struct {
-	// Calls is the number of calls that have completed. Succeeded counts those that were not refused or rejected, did
-	// not trap, and did not reply with an Err variant or another refusal (see refusals).
-	Calls     uint64 `json:"calls"`
+	// Calls is the number of calls that have completed.
+	Calls uint64 `json:"calls"`
+	// Succeeded counts the calls that were not refused or rejected, did not trap, and did not reply with an Err variant
+	// or another refusal (see refusals).
 	Succeeded uint64 `json:"succeeded"`
 	// Served is the number of times that the method replied to a call from another canister without an error.
 	Served uint64 `json:"served,omitempty"`
@@ -26,26 +27,41 @@ type Counts struct {
 	// Why is the reason of one call that did not succeed.
 	Why string `json:"why,omitempty"`
 
-	// guessedRefusals counts the calls whose reply only looked like a refusal (see refusals).
+	// guessedRefusals counts the calls whose reply looked like a refusal (see refusals). They may have succeeded.
 	guessedRefusals uint64
-	errors          errorTallies
-	refusalPaths    refusalPaths
-	bypassed        uint64 // the part of Unknown that one runner has left out after slow states
-	unanswered      bool   // the last check of a property got no answer
-	unsetField      string // a result of Runner.UnsetField
-	slow            bool   // a check of the property ran out of fuel or was cut short
-	outOfTime       bool   // the clock ended before the timers could make the property true
-	decoded         bool   // bytes that Lockstep has not encoded were a command (see decoded.go)
-	compared        bool   // the answer of a query, or all fields, were compared across an upgrade
+	// errors counts the failed calls by the kind of their error.
+	errors errorTallies
+	// refusalPaths records how far the failed calls before the first success have got (obstacle.go).
+	refusalPaths refusalPaths
+	// bypassed is the part of Unknown that this runner has left out after slow states (slow.go).
+	bypassed uint64
+	// unanswered is set if the last check of a property got no answer.
+	unanswered bool
+	// unsetField is the path of a nil field that has made a call panic (see Runner.UnsetField), or "".
+	unsetField string
+	// slow is set if a check of the property has run out of fuel, or was cut short.
+	slow bool
+	// outOfTime is set if the clock has ended before the timers could make the property true.
+	outOfTime bool
+	// decoded is set if bytes that Lockstep has not encoded have turned out to be a command (decoded.go).
+	decoded bool
+	// compared is set if the answer of a query, or all fields, were compared across an upgrade.
+	compared bool
 
-	// These are for the entries of a raft.FSM (see entries.go).
-	branchesRecorded bool   // their branches were recorded
-	formSucceeded    bool   // an entry of an inferred form has succeeded in this branch
-	excusedPanics    uint64 // the panics that gave no warning
-	reportedPanics   uint64 // the others
+	// branchesRecorded is set if the branches of a raft.FSM's entries were observed (entries.go).
+	branchesRecorded bool
+	// formSucceeded is set for a branch of Apply in which an entry of an inferred form has succeeded.
+	formSucceeded bool
+	// excusedPanics counts the panics that gave no warning, because their entries were probably invalid.
+	excusedPanics uint64
+	// reportedPanics counts the other panics of an update, except those that a directive accepts.
+	reportedPanics uint64
 
-	// notCompared and inHook are from the first defect.UpgradeFinding of an upgrade that has them.
-	notCompared, inHook string
+	// notCompared gives the reasons why fields were left out of the comparison across an upgrade, for the first upgrade
+	// that had any.
+	notCompared string
+	// inHook names the first field that an upgrade has changed inside a hook, or is "".
+	inHook string
 }
 
 // Passed returns the number of calls that may have succeeded: an insertion can reply false or null for a new key.
@@ -53,7 +69,9 @@ func (c *Counts) Passed() uint64 { return c.Succeeded + c.guessedRefusals }
 
 func (c *Counts) add(other *Counts) {
 	c.Calls, c.Succeeded = c.Calls+other.Calls, c.Succeeded+other.Succeeded
-	c.Served, c.Unknown, c.guessedRefusals = c.Served+other.Served, c.Unknown+other.Unknown, c.guessedRefusals+other.guessedRefusals
+	c.Served += other.Served
+	c.Unknown += other.Unknown
+	c.guessedRefusals += other.guessedRefusals
 	c.slow, c.compared = c.slow || other.slow, c.compared || other.compared
 	c.outOfTime = c.outOfTime || other.outOfTime
 	c.unsetField = cmp.Or(c.unsetField, other.unsetField)
@@ -73,19 +91,25 @@ func (c *Counts) add(other *Counts) {
 
 // Stats counts what a runner has done.
 type Stats struct {
+	// Centers holds the counts of each cost center (see budget).
 	Centers []Counts
-	faults  map[sequence.Fault]uint64
+	// faults counts the injected faults by kind.
+	faults map[sequence.Fault]uint64
 	// Passed is the sum of Counts.Passed over all users' calls.
 	Passed   uint64
 	refusals refusals
-	// rejected is set while the result of an entry is counted that a raft.FSM has rejected without an error.
+	// rejected is set while the result of an entry is being counted, if the raft.FSM has rejected that entry without an
+	// error.
 	rejected bool
-	// maskedTexts caches the results of the method masked.
+	// maskedTexts caches the results of Masked.
 	maskedTexts map[string]string
-	Messages    value.Cache
-	parts       []candid.Part
-	kind        []byte
-	// missingFunction is the first result of callresult.Missing, or "".
+	// Messages caches decoded arguments and replies.
+	Messages value.Cache
+	// parts holds the parts of the reply that is being counted.
+	parts []candid.Part
+	// kind is the buffer for the result of errorKind.
+	kind []byte
+	// missingFunction says which function that wasip1 lacks was reached first (see callresult.Missing), or is "".
 	missingFunction string
 	// LastPath, if not nil, returns the path of the call that has just ended, or the zero Path if that is not known.
 	LastPath func() Path
@@ -118,7 +142,8 @@ var sourceLine = regexp.MustCompile(`\.(mo|rs|go|c|ts):[0-9]+`)
 // kindBytes is the length of the prefix of a masked text that identifies its kind.
 const kindBytes = 120
 
-// Masked returns the kind of a trap's or an error's text: its beginning, without the particulars, and its line.
+// Masked returns the kind of a trap's or an error's text: its beginning with # in place of the variableParts, and the
+// first source line that it names.
 func (s *Stats) Masked(text string) string {
 	if len(text) > value.MaxMessageBytes {
 		text = strings.Clone(text[:value.MaxMessageBytes])
@@ -166,6 +191,7 @@ func (s *Stats) tally(center int, r *fsm.Result) {
 			s.parts = parts
 		}
 	}
+
 	why := "replied with Err"
 	switch class := callresult.Of(r.Status.String(), r.Reply, s.parts); {
 	case class == callresult.Failed:
@@ -183,6 +209,8 @@ func (s *Stats) tally(center int, r *fsm.Result) {
 
 	kind := s.errorKind(r)
 	c.errors.add(kind, r, 1, false)
+
+	// Paths matter only for a method that never succeeds.
 	if s.LastPath != nil && c.Succeeded == 0 {
 		c.refusalPaths.add(s.LastPath(), kind, r)
 	}

@@ -68,7 +68,8 @@ func TestMostCommonErrors(t *testing.T) {
 			fail("Frozen")
 		}
 		if i < 5 {
-			s.recordResult(m.Center, &fsm.Result{Status: fsm.StatusRejected, Text: fmt.Sprintf("order %d is closed", i)})
+			s.recordResult(m.Center,
+				&fsm.Result{Status: fsm.StatusRejected, Text: fmt.Sprintf("order %d is closed", i)})
 		}
 	}
 	want := []ErrorCount{{"Err: Low(0) and similar", 9}, {"rejected: order 0 is closed and similar", 5},

@@ -17,15 +17,18 @@ import (
 
 // Account describes the failure of a Go program. It is empty for any other canister.
 type Account struct {
+	// Story shows the calls with the fields that each has changed.
 	Story *story.Story `json:"story,omitempty"`
-	// Scenario has the same calls, for a native test. If Obstacle is not "", it says why there can be no such test.
+	// Scenario holds the same calls, for a native test.
 	Scenario gotest.Scenario `json:"-"`
-	Obstacle string          `json:"-"`
+	// Obstacle says why there can be no native test, or is "".
+	Obstacle string `json:"-"`
 
-	waits int // the steps that Story leaves out, because they only let time pass
+	// waits counts the steps that Story leaves out, because they only let time pass.
+	waits int
 }
 
-// AddNote adds a sentence to the story, if there are both.
+// AddNote adds a sentence to the story. It does nothing without a story, or if note is "".
 func (a *Account) AddNote(note string) {
 	if a.Story != nil && note != "" {
 		a.Story.Notes = append(a.Story.Notes, note)
@@ -36,10 +39,13 @@ func (a *Account) AddNote(note string) {
 type accountBuilder struct {
 	*Runner
 	Account
-	app      *App // the one that fails
+	// app is the canister that fails.
+	app *App
+	// names lists all configured canisters, whose states the story follows.
 	names    []string
 	recorder *record.Recorder
-	number   int // of the latest step in the story
+	// number is the number of the latest step in the story.
+	number int
 	// numbers maps the labels of steps to their numbers in the story.
 	numbers map[int]int
 }
@@ -52,7 +58,7 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 		return Account{}, nil
 	}
 
-	// The machine of a search discards the programs' output.
+	// The machine of a search discards the programs' output, which the story shows. So a new machine is needed.
 	if r.narrator == nil {
 		if r, err = r.newNarratedRunner(r.engine); err != nil {
 			return Account{}, err
@@ -65,7 +71,7 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 		a.names = append(a.names, app.Name)
 	}
 
-	// These steps count for no result.
+	// The repeated steps must not add to the counts of the result.
 	stats := r.Stats
 	defer func() { r.Stats, r.Kept, r.upgradeAsked = stats, nil, false }()
 	r.Stats = NewStats(r.Target)
@@ -73,6 +79,7 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 	r.Ended = nil
 	r.upgradeAsked = f.Problem == sequence.ProblemUpgrade
 
+	// If the failure does not repeat, there is no account.
 	err = a.applyAll(f.Trace.Steps())
 	if _, failed := errors.AsType[*Counterexample](err); !failed {
 		if err == ErrCutShort || err == ErrSkipped {
@@ -80,6 +87,7 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 		}
 		return Account{}, err
 	}
+
 	if err := a.end(f); err != nil {
 		return Account{}, err
 	}
@@ -90,6 +98,8 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 	return a.Account, nil
 }
 
+// applyAll applies the steps from the initial state, and records each in the story and the scenario. It returns the
+// error that has ended them, which should be the failure.
 func (a *accountBuilder) applyAll(steps []sequence.Step) error {
 	err := a.Begin()
 	a.recorder = record.New(a.state(), record.Options{Start: a.Explorer.Time(), Private: a.Config.Private})
@@ -180,7 +190,8 @@ func (a *accountBuilder) addToScenario(s *sequence.Step, later []sequence.Step) 
 	case s.Action == sequence.Upgrade:
 		a.Obstacle = fmt.Sprintf("step %d is an upgrade", a.number)
 	case s.Action == sequence.Call:
-		// A replica discards the effects of a query and of a panic, and a native test would not.
+		// A replica discards the effects of a query and of a panic, and a native test would not. So such a call is made
+		// only if it is the final panic, or if a later call uses its reply.
 		status := a.narrator.result.Status
 		tookEffect := status == fsm.StatusReplied && !slices.Contains(a.app.AllQueries(), s.Method)
 		if tookEffect || len(later) == 0 && status == fsm.StatusTrapped || sequence.IsReferred(later, s.Label) {
@@ -198,7 +209,7 @@ func (a *accountBuilder) addToScenario(s *sequence.Step, later []sequence.Step) 
 	}
 }
 
-// end adds the check that has failed, if f is that of a property, and completes the scenario.
+// end completes the scenario. If f is the failure of a property, it also adds the failed check to the story.
 func (a *accountBuilder) end(f *Counterexample) error {
 	isProperty := f.Problem == sequence.ProblemInvariant || f.Problem == sequence.ProblemAtRest
 	switch {

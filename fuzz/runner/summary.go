@@ -26,7 +26,7 @@ const (
 	Sentence
 	// Caveat names something that a pass has skipped or guessed.
 	Caveat
-	// TwinCaveat is a Caveat of the twins. Their sentences have commas, so semicolons set it off.
+	// TwinCaveat is a Caveat from package twin. The sentences of twins have commas, so semicolons set it off.
 	TwinCaveat
 )
 

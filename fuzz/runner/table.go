@@ -13,24 +13,31 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// Field is a row in the table of a raft.FSM's fields that differ, with no consequence found. The failures of rows with
-// one cause have the same Subject and Reason.
+// A field difference is a field of a raft.FSM that differs between replicas in memory, with no consequence found. Only
+// the user can tell a cache from lost state, so a report prints these failures as a table with a row for each field.
+// This file builds that table.
+
+// Field describes the field of a field difference. All field differences with one cause have equal Failure.Subject and
+// Failure.Reason.
 type Field struct {
 	// Name is the subject of the failure's findings, such as "Gate.scans".
 	Name string `json:"name"`
-	// Before and After are two values that it has had at Path. Control codes in all three are escaped.
-	Path   string `json:"path"`
+	// Path is one place at which the field has differed, such as `halls["a"].frozen`. Its control codes are escaped.
+	Path string `json:"path"`
+	// Before is the value at Path on one replica. Its control codes are escaped.
 	Before string `json:"before"`
-	After  string `json:"after"`
-	// OtherPaths has its further places that have differed, without keys. Its directives cover them all.
+	// After is the value at Path on the other replica. Its control codes are escaped.
+	After string `json:"after"`
+	// OtherPaths lists further places at which the field has differed, without keys. The directives cover them all.
 	OtherPaths []string `json:"other_paths,omitempty"`
-	// Suspected is set if it is one of several fields that differed before a violation.
+	// Suspected is set if the field is one of several that differed before a violation.
 	Suspected bool `json:"suspected,omitempty"`
-	// Readers is nil if they are unknown. The engines leave it to the command.
+	// Readers lists the lines that read the field, or is nil if they are unknown. The command sets it after the search.
 	Readers []gobuild.Reader `json:"readers,omitzero"`
 }
 
-// Example returns both values, from where they differ. It begins with the path, unless that only repeats the name.
+// Example returns both values, each from about where they differ. The path comes first, unless it only repeats the
+// name.
 func (f *Field) Example() string {
 	const shownBytes = 60
 	start := display.ExcerptStart(f.Before, f.After, shownBytes)
@@ -49,13 +56,15 @@ func (f *Field) Example() string {
 	return display.Shortened(path) + " " + values
 }
 
-// Table has a failure for each Field of one machine.
+// Table is the printed table of one machine's field differences.
 type Table struct {
+	// Machine is the name of the raft.FSM.
 	Machine string
-	Rows    []*Failure
+	// Rows has one field difference for each field.
+	Rows []*Failure
 }
 
-// Tables returns a table for each machine that has rows, in the order of Violations.
+// Tables returns a table for each machine that has field differences, in the order of Violations.
 func (r *Result) Tables() (tables []*Table) {
 	for _, v := range r.Violations {
 		if v.Field == nil {
@@ -71,7 +80,8 @@ func (r *Result) Tables() (tables []*Table) {
 	return tables
 }
 
-// add gives a copy of v a row, or joins it with that of its field. Each replayed file has a failure for the field.
+// add adds a copy of v as a row, or merges v into the row of its field. A field can occur several times, since each
+// replayed file has its own failure.
 func (t *Table) add(v *Failure) {
 	own := *v
 	own.Field = new(*v.Field)
@@ -84,7 +94,7 @@ func (t *Table) add(v *Failure) {
 	row.Findings = accept.Union(row.Findings, v.Findings...)
 }
 
-// Consequences returns the violations that are no rows.
+// Consequences returns the violations other than field differences.
 func (r *Result) Consequences() []*Failure {
 	return slices.DeleteFunc(slices.Clone(r.Violations), func(v *Failure) bool { return v.Field != nil })
 }
@@ -100,12 +110,14 @@ func (r *Result) HasFullCounts() bool {
 	return r.Replays == nil && (r.KeptGoing || !r.HasConsequence())
 }
 
-// EndsSearch is like HasConsequence, but leaves out the findings in guessed getters.
+// EndsSearch reports whether a confirmed violation ends the search. Field differences and violations in guessed getters
+// do not.
 func (r *Result) EndsSearch() bool {
 	return slices.ContainsFunc(r.Consequences(), func(v *Failure) bool { return v.Confirmed && !v.InGetter })
 }
 
-// Causes returns a confirmed failure for each distinct Brief among the rows, and among those merged into them.
+// Causes returns a confirmed failure for each distinct Brief among the rows, and among the field differences merged
+// into them.
 func (t *Table) Causes() (causes []*Failure) {
 	for _, row := range t.Rows {
 		for _, f := range row.withMergedDiffs() {
@@ -130,15 +142,16 @@ func (t *Table) Directives() (lines []string) {
 	return lines
 }
 
-// sourceChecks are those whose findings may have a Cause.
+// sourceChecks lists the checks that vary a source of nondeterminism. Only their field differences may have a Cause.
 var sourceChecks = []accept.Check{accept.Clock, accept.Random, accept.MapOrder, accept.TimeZone, accept.AppendedAt}
 
-// sourceCheck returns the check of a row's Cause.
+// sourceCheck returns the check to which the Cause of a field difference belongs, or "".
 func (f *Failure) sourceCheck() accept.Check {
 	return ordered.Find(f.Findings, func(g accept.Finding) bool { return slices.Contains(sourceChecks, g.Check) }).Check
 }
 
-// Differences returns the shapes and checks of a row, as in "lost, kept in Restore; changed by clock (gate.go:12)".
+// Differences returns the shapes and checks of a field difference, as in "lost, kept in Restore; changed by clock
+// (gate.go:12)".
 func (f *Failure) Differences() string {
 	var clauses []string
 	for _, finding := range f.Findings {
@@ -157,7 +170,7 @@ func (f *Failure) Differences() string {
 	return strings.Join(clauses, "; ")
 }
 
-// Remarks returns the lines of a row that help to decide whether it matters.
+// Remarks returns the lines that help the user to decide whether a field difference matters.
 func (f *Failure) Remarks() (lines []string) {
 	if paths := f.Field.OtherPaths; len(paths) > 0 {
 		const shown = 6
@@ -194,12 +207,13 @@ func (f *Field) readerLines() (lines []string) {
 
 func (f *Failure) withMergedDiffs() []*Failure { return append([]*Failure{f}, f.mergedDiffs...) }
 
-// mergeFieldDiff keeps the parts of other, a row of the same field, that the union of their findings would lose.
+// mergeFieldDiff merges other, a difference in the same field, into f. It keeps the parts of other that the union of
+// their findings would lose. The caller then forms that union.
 func (f *Failure) mergeFieldDiff(other *Failure) {
 	f.Field.Suspected = f.Field.Suspected || other.Field.Suspected
 	f.Field.OtherPaths = ordered.Add(f.Field.OtherPaths, other.Field.OtherPaths...)
 
-	// Two engines word one cause differently, so only a new check counts as a new cause.
+	// The module's search and the native judge word one cause differently, so only a new check counts as a new cause.
 	isNew := func(g accept.Finding) bool {
 		return !slices.ContainsFunc(f.Findings, func(own accept.Finding) bool { return own.Check == g.Check })
 	}
@@ -210,7 +224,8 @@ func (f *Failure) mergeFieldDiff(other *Failure) {
 	}
 }
 
-// fieldDiffRank orders rows by their first shape, with the private fields of libraries last.
+// fieldDiffRank orders field differences by their first shape, the likeliest defect first. The private fields of
+// libraries, whose names have a slash, come last.
 func (f *Failure) fieldDiffRank() int {
 	var shapes accept.Shapes
 	for _, finding := range f.Findings {

@@ -42,26 +42,31 @@ type Target struct {
 // App is one canister of the application, with the versions of its module.
 type App struct {
 	*Canister
-	// First is the version of the module in the initial state, and last the version after an upgrade. They are the same
-	// unless Canister.Old is a different module.
-	First, Last *Release
-	// taskCenter is the cost center (see budget) of the canister's timer and heartbeat, and upgrades that of its upgrades.
-	taskCenter, upgradeCenter int
+	// First is the version of the module in the initial state.
+	First *Release
+	// Last is the version after an upgrade. It is First, unless Canister.Old is a different module.
+	Last *Release
+	// taskCenter is the cost center (see budget) of the canister's timer and heartbeat.
+	taskCenter int
+	// upgradeCenter is the cost center of the canister's upgrades.
+	upgradeCenter int
 
-	// FSM is nil unless the module under test is a raft.FSM. twinsByDefault is set if that can have twins.
-	FSM            *metadata.FSM
+	// FSM is nil unless the module under test is a raft.FSM.
+	FSM *metadata.FSM
+	// twinsByDefault is set for a raft.FSM that can have twins.
 	twinsByDefault bool
-	// checksSnapshotPair is the result of Config.searchesPair.
+	// checksSnapshotPair is set for an ordinary package whose own Snapshot and Restore a search can judge.
 	checksSnapshotPair bool
 	// Accepted has the directives //lockstep:accept of a Go package, and is nil for any other program.
 	Accepted *accept.Set
 	// ownPackages has the import paths of the machine's own packages.
 	ownPackages gotrap.Packages
-	// serverFields is as in metadata.Twins.
+	// serverFields lists the fields of a raft.FSM that its server can set, and that a guessed constructor may leave
+	// nil.
 	serverFields []metadata.ServerField
-	// names has those of its methods and properties in the source.
+	// names holds the names that the methods and properties have in the source.
 	names metadata.Names
-	// givenEntries has the arguments of the given entries (given.go). The copies of an App share it.
+	// givenEntries holds the arguments of a raft.FSM's given entries (given.go). The copies of an App share it.
 	givenEntries map[string]bool
 	// savedArgs has the arguments of the other calls that AddGiven has seen.
 	savedArgs map[string]bool
@@ -71,18 +76,22 @@ type App struct {
 
 // Release is one version of a canister's module.
 type Release struct {
-	Module     *workload.Module
-	Methods    []*Method // the methods that users call
+	Module *workload.Module
+	// Methods lists the methods and the kinds of command that the simulated users call.
+	Methods []*Method
+	// ByName holds all methods, properties and kinds of command, by Method.Name.
 	ByName     map[string]*Method
 	invariants []*Method
 	atRest     []*Method
-	ignored    []appproperty.Ignored
-	uncallable []string // the methods whose argument types have no value
+	// ignored lists the methods that are named like properties but are none, with the reasons.
+	ignored []appproperty.Ignored
+	// uncallable lists the methods whose argument types have no value.
+	uncallable []string
 	// Commands describes what a Go package's methods decode from bytes.
 	Commands command.Methods
 	// Hints describe the values that a Go package takes.
 	Hints hints.Hints
-	// rules is nil unless the module is an ordinary Go package.
+	// rules decides which traps are defects (defects.go). It is nil unless the module is an ordinary Go package.
 	rules *defect.Rules
 	// repliesInJSON is set if one of its methods returns a JSON value.
 	repliesInJSON bool
@@ -91,22 +100,31 @@ type Release struct {
 // Method is an exported method, or a kind of command that one decodes (see command.go).
 type Method struct {
 	value.Signature
-	// Name is that in a step, and Export that in the module. They differ for a kind of command.
-	Name, Export string
-	Query        bool
-	// Invalid is set for a method whose valid arguments are those of its kinds.
-	Invalid   bool
+	// Name is the name in a step. For a kind of command, it is the method and the kind, such as "apply set".
+	Name string
+	// Export is the name of the method in the module.
+	Export string
+	Query  bool
+	// Invalid is set for a method that has kinds. Valid commands go to those, so its own arguments are invalid bytes.
+	Invalid bool
+	// goPackage is set if the module is a Go package.
 	goPackage bool
-	recorded  bool // its Args are recorded entries
-	kinds     []*Method
-	form      *command.Form // of a kind
-	dispatch  *dispatch     // of the Apply of a raft.FSM under test, and of its kinds
-	withheld  bool          // a getter that is broken or doubtful (getters.go)
+	// recorded is set if Args holds recorded entries.
+	recorded bool
+	// kinds lists the kinds of command that the method decodes.
+	kinds []*Method
+	// form encodes the arguments of a kind of command. It is nil for an exported method.
+	form *command.Form
+	// dispatch is nil except for the Apply of a raft.FSM under test, and for its kinds.
+	dispatch *dispatch
+	// withheld is set for a getter that is broken or doubtful (getters.go).
+	withheld bool
 	// JSON is nil unless a call in JSON can differ from one in Candid.
 	JSON *clientjson.Method
 	// Weight is the relative frequency with which the method is called. It comes from Config.Calls, as do the
 	// prescribed arguments.
 	Weight int
+	// Center is the method's cost center (see budget).
 	Center int
 }
 
@@ -117,6 +135,7 @@ func NewTarget(cfg Config) (*Target, error) {
 	if len(cfg.Canisters) == 0 {
 		return nil, errors.New("there is no canister to search")
 	}
+
 	t := &Target{Config: cfg, Users: sequence.NewUsers(cfg.Owner)}
 	var signatures []sequence.Signatures
 	for i := range cfg.Canisters {
@@ -127,25 +146,30 @@ func NewTarget(cfg Config) (*Target, error) {
 		a.FSM = gostate.FSMOf(a.Wasm)
 		a.twinsByDefault = cfg.hasTwinsByDefault(a.Canister)
 		a.checksSnapshotPair = cfg.checksSnapshotPair(a.Canister)
+
 		a.Last = t.newRelease(a.Name, &a.Module)
 		if a.First = a.Last; a.Old != nil && a.Old.Hash != a.Hash {
 			a.First = t.newRelease(a.Name, a.Old)
 			// Check properties only in the version under test, not in the older one.
 			a.First.invariants, a.First.atRest = nil, nil
 		}
+
 		if a.FSM != nil {
 			t.addFSM(a)
 		} else if rules := a.Last.rules; rules != nil {
 			a.Accepted = rules.Accepted
 			a.names = rules.Names
 		}
+
 		t.Apps = append(t.Apps, a)
 		signatures = append(signatures, sequence.Signatures{
 			Name: a.Name, Principal: a.principal(), First: a.First.Module, Last: a.Last.Module, IsFSM: a.FSM != nil,
 		})
 	}
+
 	t.Codec = sequence.NewCodec(signatures, t.Users)
 	t.created.firstCenter, t.Centers = t.Centers, t.Centers+createdCenters
+
 	active := func(a *App) bool { return len(a.Last.Methods)+len(a.First.Methods) > 0 || a.Ticks }
 	if !slices.ContainsFunc(t.Apps, active) {
 		return nil, errors.New("the modules export no method to call, no timer and no heartbeat")
@@ -158,6 +182,7 @@ func (t *Target) newCenter() int {
 	return t.Centers - 1
 }
 
+// App returns the configured canister with the given name, or nil.
 func (t *Target) App(name string) *App {
 	for _, a := range t.Apps {
 		if a.Name == name {
@@ -167,6 +192,7 @@ func (t *Target) App(name string) *App {
 	return nil
 }
 
+// Owner returns the principal that installs the canisters.
 func (t *Target) Owner() []byte {
 	i := slices.IndexFunc(t.Users, func(u sequence.User) bool { return u.Name == sequence.OwnerName })
 	return t.Users[i].Principal
@@ -193,6 +219,9 @@ func (t *Target) releaseWithCenters(name string, m *workload.Module, center func
 		}
 		f.withheld = slices.Contains(doubtful, export)
 		r.ByName[export] = f
+
+		// Users call only the methods that reach the default case. Snapshot, Restore and the methods that expect Go
+		// values are called only if Config.Calls names them.
 		switch {
 		case slices.Contains(set.Invariants, export):
 			r.invariants = append(r.invariants, f)
@@ -200,7 +229,7 @@ func (t *Target) releaseWithCenters(name string, m *workload.Module, center func
 			r.atRest = append(r.atRest, f)
 		case len(t.Config.Calls) == 0 && slices.Contains(m.SnapshotPair, export):
 		case len(t.Config.Calls) == 0 && slices.Contains(m.NeedGoValues, export):
-		case export == metadata.SkipExport && gostate.FSMOf(m.Wasm) != nil: // that is Raft's part
+		case export == metadata.SkipExport && gostate.FSMOf(m.Wasm) != nil: // only Raft leaves gaps in a log
 		case !t.applyCallConfig(f):
 		case len(f.Args) == 0 && !value.HaveValues(f.Types):
 			r.uncallable = append(r.uncallable, export)
@@ -269,6 +298,7 @@ func (t *Target) ShouldUpgrade(a *App, c *fsm.ExploredCanister) bool {
 	if t.SkipsUpgrades(a) && (a.First == a.Last || a.Release(c.Module) != a.First) || a.lacksUpgradeArg() {
 		return false
 	}
+
 	return judged(a) || !slices.ContainsFunc(t.Apps, judged) || a.First != a.Last || a.UpgradeArg != nil ||
 		p.KeepMemory || p.Has(program.PreUpgradeExport) || p.Has(program.PostUpgradeExport) || c.StableBytes > 0
 }

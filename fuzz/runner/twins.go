@@ -14,12 +14,14 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// This file has what package twin needs of a runner.
+// This file has the parts of a runner that package twin uses: to report failures of its own, to shrink them, and to
+// install modules with the hooks that vary their sources of nondeterminism.
 
-// Comparison judges the steps of a trace by running them on other machines. It returns a failure or nil, and its work.
+// Comparison judges the steps of a trace by running them on other machines. It returns a failure or nil, and the work
+// that it has taken.
 type Comparison func(*sequence.Trace) (_ *Counterexample, work uint64, _ error)
 
-// compare applies a rest in a runner that has a Comparison.
+// compare runs r.Compare on the steps so far, in place of a step Rest.
 func (r *Runner) compare() error {
 	f, work, err := r.Compare(r.Trace)
 	r.Work += work
@@ -53,8 +55,9 @@ func (t *Target) WithoutOldReleases() *Target {
 	return other
 }
 
-// afterSkippedUpgrades returns renumbered steps as they are saved. The user's replay begins with the old releases, which
-// may lack their methods.
+// afterSkippedUpgrades returns renumbered steps as they are saved: after an upgrade of each canister whose old release
+// WithoutOldReleases has left out. The user's replay begins with the old releases, which may lack the methods that the
+// steps call.
 func (t *Target) afterSkippedUpgrades(steps []sequence.Step) (saved []sequence.Step) {
 	for i, name := range t.skippedUpgrades {
 		saved = append(saved, sequence.Step{Label: len(steps) + 1 + i, Action: sequence.Upgrade, Canister: name})
@@ -62,7 +65,7 @@ func (t *Target) afterSkippedUpgrades(steps []sequence.Step) (saved []sequence.S
 	return append(saved, steps...)
 }
 
-// NewRunnerWith is like NewRunner, and installs the named canisters with one more variable.
+// NewRunnerWith is like NewRunner, and installs the named canisters with the additional variable v.
 func (t *Target) NewRunnerWith(cfg fsm.Config, canisters []string, v fsm.Variable) (*Runner, error) {
 	installed := t.withApps(func(a *App) {
 		if slices.Contains(canisters, a.Name) {
@@ -73,6 +76,7 @@ func (t *Target) NewRunnerWith(cfg fsm.Config, canisters []string, v fsm.Variabl
 		}
 	})
 
+	// Only the installation needs the changed copy. The runner then works with t itself.
 	r, err := installed.NewRunner(cfg)
 	if err == nil {
 		r.Target = t
@@ -80,19 +84,21 @@ func (t *Target) NewRunnerWith(cfg fsm.Config, canisters []string, v fsm.Variabl
 	return r, err
 }
 
-// Hooks describes a replay in which the hooks of some modules are on.
+// Hooks describes a replay in which some modules run with the hooks of package guest/twin switched on.
 type Hooks struct {
-	// Canisters are installed with Variable.
+	// Canisters names the canisters that are installed with Variable.
 	Canisters []string
-	Variable  fsm.Variable
-	// TakeLine gets each line that a module prints, and reports whether it is a hook's.
+	// Variable switches the hooks on, and holds their settings.
+	Variable fsm.Variable
+	// TakeLine receives each line that a module prints, and reports whether a hook has printed it. Such a line is not
+	// shown.
 	TakeLine func(string) bool
-	// Judged has the problems that may fail the replay, if they would fail a plain one.
+	// Judged lists the problems that may fail the replay, if they would fail a plain replay.
 	Judged sequence.Set[sequence.Problem]
 }
 
-// ReplayWith replays one sequence on a new machine of engine, and returns its violation or nil. held is set if it
-// has none, and was judged to its end.
+// ReplayWith replays one sequence with the hooks h on a new machine of engine, and returns its violation or nil. held
+// is set if it has no violation, and was judged to its end.
 func (t *Target) ReplayWith(ctx context.Context, engine *canister.Engine, s *sequence.Sequence,
 	h Hooks) (_ *Failure, held bool, err error) {
 	n := t.newNarrator()
@@ -117,13 +123,15 @@ func (t *Target) ReplayWith(ctx context.Context, engine *canister.Engine, s *seq
 		return nil, t.gapOf(s, &out) == "", nil
 	}
 
+	// The hooks use fuel, so an upgrade that runs out of it proves nothing.
 	v := t.violationOf(s, &out)
-	if v.Problem == sequence.ProblemUpgrade && strings.HasPrefix(v.Reason, outOfFuelReason) { // the hooks use fuel
+	if v.Problem == sequence.ProblemUpgrade && strings.HasPrefix(v.Reason, outOfFuelReason) {
 		return nil, false, nil
 	}
 	return v, false, nil
 }
 
+// withApps returns a copy of t, in which change has modified a copy of each App.
 func (t *Target) withApps(change func(*App)) *Target {
 	other := &Target{Codec: t.Codec, Config: t.Config, Users: t.Users, Centers: t.Centers}
 	other.created.firstCenter = t.created.firstCenter
@@ -135,13 +143,13 @@ func (t *Target) withApps(change func(*App)) *Target {
 	return other
 }
 
-// Sent returns the last step of the trace as the canister has received it: a command is in its bytes.
+// Sent returns the last step of the trace as the canister has received it, with a command encoded as bytes.
 func (r *Runner) Sent() *sequence.Step { return r.sent(new(r.Trace.Step)) }
 
 // NewAccount returns the account of a story that leaves out the given number of waits.
 func NewAccount(s *story.Story, waits int) Account { return Account{Story: s, waits: waits} }
 
-// Annotate gives v the saved text of its steps, with its story in the comments.
+// Annotate rewrites v.Text with the story of v in its comments.
 func (t *Target) Annotate(v *Failure) error {
 	saved, err := t.Parse("the saved sequence", v.Text)
 	if err != nil {

@@ -11,33 +11,38 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// UnitTests describes what a search has made of the tests of one Go package.
+// UnitTests describes how a search has used the tests of one Go package. A search records the calls that the tests
+// make, replays them in the module, and remixes them in the native search. This file words its notes about that.
 type UnitTests struct {
 	Canister string `json:"canister"`
-	// Off says why they were not used, or is "".
+	// Off says why the tests were not used, or is "".
 	Off string `json:"off,omitempty"`
-	// Tests counts the test functions that have called the program, and Calls the calls that were kept.
+	// Tests counts the test functions that have called the program.
 	Tests int `json:"tests"`
+	// Calls counts the recorded calls that were kept.
 	Calls int `json:"calls"`
 	// Uncalled has the updates that no test calls.
-	Uncalled    []string `json:"uncalled,omitempty"`
-	NativeSteps uint64   `json:"native_steps"`
+	Uncalled []string `json:"uncalled,omitempty"`
+	// NativeSteps counts the steps of the native search.
+	NativeSteps uint64 `json:"native_steps"`
 
 	// IsFSM is set for a raft.FSM, whose Calls are entries. It has no native search.
 	IsFSM bool `json:"-"`
 	// Succeeded is true for the methods that have succeeded in a test.
 	Succeeded map[string]bool `json:"-"`
-	// Problems are clauses about the recording, and Limits about the native search.
-	Problems, Limits []string `json:"-"`
+	// Problems holds clauses about calls that the recording may lack.
+	Problems []string `json:"-"`
+	// Limits holds clauses about the limits of the native search.
+	Limits []string `json:"-"`
 	// Diverged counts the calls that have succeeded in a test, but not in its replay.
 	Diverged int `json:"-"`
 	// Unchecked counts the recorded sequences that the module's checks have not finished.
 	Unchecked int `json:"-"`
 	// Unstarted counts the test functions that the limits of the recording have left out.
 	Unstarted int `json:"-"`
-	// OtherArgs names those that give New other arguments than the search does.
+	// OtherArgs names the tests that give New other arguments than the search does.
 	OtherArgs []string `json:"-"`
-	// MayVary is set if they may make other calls next time.
+	// MayVary is set if the tests may make other calls next time.
 	MayVary bool `json:"-"`
 }
 
@@ -101,11 +106,12 @@ func (r *Result) unitTestNotes(withRecording bool) (notes []wording.Text) {
 	return notes
 }
 
-// ProblemText returns the first of u.Problems in one line, or "".
+// ProblemText returns u.Problems in one line, up to shownClauses of them, or "".
 func (u *UnitTests) ProblemText() string { return joinClauses(u.Problems) }
 
 const recordAdvice = "To record entries outside the sandbox, add --corpus DIR -- go test ./... to cluster fuzz."
 
+// learned returns the sentences about the calls that the search has learned from the tests.
 func (u *UnitTests) learned() wording.Text {
 	switch {
 	case u.IsFSM && u.Calls == 0:
@@ -133,7 +139,8 @@ func (u *UnitTests) uncalled() wording.Text {
 	return wording.Join(names, ", ")
 }
 
-// joinClauses joins the first of a list, which has texts of the user's.
+// joinClauses joins the first shownClauses texts of list in one line. It shortens and escapes each, since they quote
+// the user.
 func joinClauses(list []string) string {
 	var shown []string
 	for _, c := range list[:min(len(list), shownClauses)] {
@@ -172,7 +179,7 @@ func (r *Result) undecidedAdvice(failing string) Summary {
 	return r.failingAdvice(failing)
 }
 
-// argumentsAdvice says how to make an update succeed. Its title is that in NeverSucceeded.
+// argumentsAdvice says how to make an update succeed. title is the update's name as NeverSucceeded returns it.
 func (r *Result) argumentsAdvice(title string) string {
 	for _, name := range r.Recordable {
 		method, isOwn := strings.CutPrefix(title, name+".")
@@ -216,7 +223,8 @@ func (r *Result) UnconfirmedProperty() Summary {
 	return nil
 }
 
-// AddChecks is like Add, but leaves out the calls of t's methods.
+// AddChecks is like Add, but leaves out the calls of the methods that users call in t. The checks of properties and the
+// upgrades remain.
 func (s *Stats) AddChecks(other *Stats, t *Target) {
 	checks := *other
 	checks.Centers = slices.Clone(other.Centers)

@@ -12,12 +12,13 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// A call in Candid can have a value that the unmarshaler of its type refuses, such as a number outside of an enum. Only
-// the module can tell (see jsoncall.Codec.Refusal).
+// A generated call in Candid can have a value that the unmarshaler of its Go type refuses, such as a number outside of
+// an enum. No client in JSON can send such a value, so a failure that needs it is only a warning. Only the module can
+// tell which values those are, so this file asks it with a query (see jsoncall.Codec.Refusal).
 
-// refusedValue returns a clause such as "a value of app.Level that its unmarshaler refuses" for a message to m, or "".
-// That is also the result for the user's own arguments, and if the query traps or runs out of fuel. The call then
-// counts, which errs towards a violation. An error is a failure of the host.
+// refusedValue returns a clause such as "a value of app.Level that its unmarshaler refuses" for a message to m, or ""
+// if it has no such value. It also returns "" for the user's own arguments, and if the query traps or runs out of fuel.
+// The call then counts as valid, which errs towards a violation. An error is a failure of the host.
 func (r *Runner) refusedValue(release *Release, m *Method, message []byte) (string, error) {
 	if m.JSON == nil || !m.JSON.HasUnmarshaler() || codec.IsJSON(message) || r.isGivenMessage(m, message) {
 		return "", nil
@@ -80,7 +81,7 @@ func (r *Runner) RefusedValue(steps ...sequence.Step) (wording.Text, error) {
 	return nil, nil
 }
 
-// RefusedValueAtStart is RefusedValue in the initial state, in which it leaves r.
+// RefusedValueAtStart restores the initial state, and calls RefusedValue there.
 func (r *Runner) RefusedValueAtStart(steps []sequence.Step) (wording.Text, error) {
 	if err := r.Restore(&r.First); err != nil {
 		return nil, err

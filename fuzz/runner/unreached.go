@@ -10,6 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
+// The native search of a raft.FSM reports which statements below Apply it has never run. This file sums the coverage of
+// blocks, and merges the unreached ones into places to show.
+
 // Place is a range of lines in one function.
 type Place struct {
 	// File is relative to the root of its module.
@@ -36,7 +39,8 @@ type Block struct {
 	Reached bool `json:"reached,omitempty"`
 }
 
-// SetCoverage sets the coverage of the code below a native machine's Apply. reached is by the IDs of the blocks.
+// SetCoverage sets the coverage of the code below a native machine's Apply. reached is indexed by the IDs of the
+// blocks.
 func (c *CanisterResult) SetCoverage(files []gobuild.File, reached map[int]bool) {
 	for _, file := range files {
 		c.Files = append(c.Files, newFileCoverage(file, reached))
@@ -51,8 +55,9 @@ func (c *CanisterResult) SetCoverage(files []gobuild.File, reached map[int]bool)
 	c.Statements, c.Unreached = SumBlocks(c.Blocks)
 }
 
-// SumBlocks returns the coverage of blocks, which are in the order of the source, and the places that were not reached,
-// the largest first. A place has all such blocks that follow one another in a function. Both are nil without blocks.
+// SumBlocks returns the coverage of blocks, which must be in the order of the source, and the places that were not
+// reached, the largest first. Consecutive unreached blocks in one function form one place. Both results are nil if
+// there are no blocks.
 func SumBlocks(blocks []Block) (sum *StatementCoverage, unreached []Place) {
 	if len(blocks) == 0 {
 		return nil, nil

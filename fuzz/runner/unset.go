@@ -6,15 +6,18 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
 )
 
-// guessedMachine is a raft.FSM as a guessed constructor has made it.
+// Without a lockstepFSM, the build guesses how to create a raft.FSM. That may leave a field nil which the user's server
+// would have set, such as a callback. A panic on such a field is no defect, and this file recognizes it.
+
+// guessedMachine is the state of a raft.FSM directly after its guessed constructor has made it.
 type guessedMachine struct {
-	// memory lasts as long as Runner.First.
+	// memory stays readable as long as Runner.First does.
 	memory gostate.Memory
-	// opened has a state of each release that was read. Only a panic needs one.
+	// opened caches one opened state of each release. It is filled only when a panic is examined.
 	opened map[*Release]*gostate.State
 }
 
-// saveGuessedMachines must be called in the first state.
+// saveGuessedMachines fills r.guessedMachines. It must be called in the initial state.
 func (r *Runner) saveGuessedMachines() {
 	r.guessedMachines = map[string]*guessedMachine{}
 	for _, a := range r.Apps {
@@ -27,8 +30,8 @@ func (r *Runner) saveGuessedMachines() {
 	}
 }
 
-// UnsetField returns the path of the field that has made the last call of a canister panic, if that is nil only because
-// the machine's creation was guessed. Otherwise it returns "".
+// UnsetField returns the path of the nil field that has made the last call of the named canister panic with result. The
+// field must have been nil since the machine's guessed creation. Otherwise UnsetField returns "".
 func (r *Runner) UnsetField(name string, result *fsm.Result) string {
 	created := r.guessedMachines[name]
 	if created == nil || result.Status != fsm.StatusTrapped {
@@ -50,7 +53,8 @@ func (r *Runner) UnsetField(name string, result *fsm.Result) string {
 	return ""
 }
 
-// isNil reports whether a field is nil in a memory of a release. A state that cannot be read excuses no panic.
+// isNil reports whether the field at path is nil in a memory of a release. It returns false if the state cannot be
+// read, so that no panic is excused.
 func (c *guessedMachine) isNil(release *Release, memory gostate.Memory, path string) bool {
 	if c.opened[release] == nil {
 		layout, err := gostate.ReadProgram(release.Module.Wasm)

@@ -10,7 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// valueText formats a message for display. The text may be truncated.
+// valueText formats an argument or a reply of the named canister as Candid text, with the field names of its interface.
+// The text may be truncated.
 func (t *Target) valueText(canister string, message []byte) string {
 	var names map[uint32]string
 	if a := t.App(canister); a != nil {

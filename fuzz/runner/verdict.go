@@ -13,8 +13,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// Summarize adds the counts, the notes and the verdict to a result. If guided is set, a canister that ran without
-// coverage gets a note.
+// This file turns the counts of a search or a replay into its verdict. A confirmed failure is a violation. Otherwise
+// the result is undecided if too little was judged, and else it holds, with a caveat for each gap.
+
+// Summarize adds the counts, the notes and the verdict to a result. guided is set if the search has used coverage, and
+// a canister that ran without it then gets a note.
 func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bool) {
 	r.Faults = total.faults
 	r.Terms = t.Terms()
@@ -33,16 +36,20 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 			a.addEntryNotes(r, &r.Canisters[len(r.Canisters)-1])
 		}
 	}
+
+	// JSON must have empty lists, and not null.
 	if r.Violations == nil {
 		r.Violations = []*Failure{}
 	}
 	if r.Warnings == nil {
 		r.Warnings = []*Failure{}
 	}
+
 	for _, note := range r.UnitTestNotes() {
 		r.addNote(note)
 	}
 	t.addNotes(r, guided)
+
 	t.Decide(r)
 	if !r.Interrupted {
 		_, r.Outline = t.mistakenServer(r, updatesPanic, t.proposalsFail)
@@ -82,6 +89,8 @@ func (t *Target) addUncalledForGoValues(r *Result, a *App) {
 	}
 }
 
+// result returns the counts and the coverage of a. needsAllKinds is set if every kind of command must succeed for a
+// pass.
 func (a *App) result(total *Stats, coverage Coverage, needsAllKinds bool) CanisterResult {
 	c := CanisterResult{Name: a.Name, Principal: a.principal(), Ignored: a.Last.ignored, FSM: a.FSM,
 		moduleFlags: a.ModuleFlags,
@@ -97,6 +106,7 @@ func (a *App) result(total *Stats, coverage Coverage, needsAllKinds bool) Canist
 			c.Methods = append(c.Methods, n)
 		}
 	}
+
 	if m := coverage[a.Hash]; m != nil {
 		_, c.Go = m.Module.Program.Metadata(gobuild.Metadata)
 	}
@@ -224,6 +234,7 @@ func (r *Result) searchCaveats() Summary {
 
 	s = s.And(r.warningCaveats(sequence.ProblemRefusedValue, "fails with a value that an unmarshaler refuses"),
 		r.warningCaveats(sequence.ProblemNativeOnly, "failed in the native search only"), r.UncheckedTests())
+
 	if len(r.uncalled) > 0 {
 		s = s.But("no call of %s was generated", wording.Join(r.uncalled, " or "))
 	}
@@ -251,6 +262,7 @@ func (f *Failure) isRefusal() bool {
 	return f.Problem == sequence.ProblemState && strings.HasPrefix(f.Reason, refusedReason)
 }
 
+// addNotes adds the notes about what was not called, upgraded or judged in each canister.
 func (t *Target) addNotes(r *Result, guided bool) {
 	note := func(format string, args ...any) { r.addNote(wording.Format(format, args...)) }
 	for i, c := range r.Canisters {
@@ -266,6 +278,7 @@ func (t *Target) addNotes(r *Result, guided bool) {
 			note("%s was not called: no argument of its types can be generated.",
 				wording.Method(sequence.MethodText(c.Name, name)))
 		}
+
 		if a.First == a.Last && slices.ContainsFunc(r.Violations, func(f *Failure) bool {
 			return f.Problem == sequence.ProblemUpgrade && f.Canister == c.Name && refusesMigration(f.Reason)
 		}) {
@@ -278,6 +291,8 @@ func (t *Target) addNotes(r *Result, guided bool) {
 		if field := c.Upgrades.inHook; field != "" {
 			note("An upgrade of %s changed %s. That is inside a hook, so it was not judged.", c.Name, field)
 		}
+
+		// The remaining notes are about the gaps of a search that has found nothing.
 		if len(r.Violations) > 0 || r.Replays != nil {
 			continue
 		}
@@ -292,6 +307,7 @@ func (t *Target) addNotes(r *Result, guided bool) {
 		case u.Succeeded < u.Calls && refusesMigration(u.Why):
 			note("%s cannot be upgraded to itself, which is usual for a release with a migration.", c.Name)
 		}
+
 		if i := slices.IndexFunc(a.Last.Methods, (*Method).hasGuessedArgs); i >= 0 && a.Interface == nil {
 			note("%s has no Candid interface, so its arguments were guessed. Give one with --did.", c.Name)
 		} else if i >= 0 {
@@ -300,6 +316,7 @@ func (t *Target) addNotes(r *Result, guided bool) {
 		if c.Edges == 0 && guided && slices.ContainsFunc(c.Methods, NamedCounts.called) {
 			note("%s ran without guidance: it has no memory, or is too large for probes.", c.Name)
 		}
+
 		for _, p := range c.Properties {
 			title := wording.Method(c.Name + "." + p.Name)
 			if p.outOfTime {
@@ -313,6 +330,7 @@ func (t *Target) addNotes(r *Result, guided bool) {
 			}
 		}
 	}
+
 	declined := func(m NamedCounts) bool { return m.guessedRefusals > 0 }
 	if len(r.Violations) == 0 && r.Replays == nil && slices.ContainsFunc(r.NeverSucceeded(), declined) {
 		note("Replies such as false, null and error messages were taken for refusals. That is a guess.")
@@ -338,8 +356,8 @@ func (t *Target) Decide(r *Result) {
 	}
 }
 
-// extendPass adds sentences to the summary of a result that held. For modules, the caller must have stored them in r:
-// their summary has a fixed order, so it is built anew.
+// extendPass adds sentences to the summary of a result that held. If the result has modules, the caller must already
+// have stored the sentences in r: that summary has a fixed order, so it is built anew from r.
 func (r *Result) extendPass(sentences Summary) {
 	if r.Verdict == verdict.Held && r.WithoutModule {
 		r.Conclude(verdict.Held, r.Clauses.And(sentences))
@@ -355,7 +373,8 @@ func (r *Result) heldSummary() Summary {
 	return r.held(nil)
 }
 
-// held returns the summary of modules that held. failing follows their other caveats, and may be empty.
+// held returns the summary of a result with modules that held. failing has the caveat about updates that never
+// succeeded, and may be empty. It follows the other caveats.
 func (r *Result) held(failing Summary) Summary {
 	work, caveats := display.Count(r.Steps, "step"), r.searchCaveats().And(failing)
 	if r.Replays != nil {
@@ -381,8 +400,8 @@ func (r *Result) held(failing Summary) Summary {
 	return s.And(r.nativeRunSentences, r.acceptedSentence)
 }
 
-// Headline is like Wording, whose beginning scripts match, but for a reader. It names updates that never succeeded
-// before the good news, since the code behind them was not tested.
+// Headline is like Wording, but for a reader at a terminal. It names the updates that never succeeded before the good
+// news, since the code behind them was not tested. Wording cannot, since scripts match its beginning.
 func (r *Result) Headline() wording.Text {
 	if failing := r.failingUpdates(); failing != "" && r.Verdict == verdict.Held && !r.WithoutModule {
 		return r.failingAdvice(failing).Then("Otherwise %s", r.held(nil).Wording()).Wording()
@@ -422,12 +441,15 @@ func (t *Target) undecided(r *Result) Summary {
 			}
 		}
 	}
+
 	ticks := slices.ContainsFunc(t.Apps, func(a *App) bool { return a.Ticks })
 	steps := display.Count(r.Steps, "step")
 	onlyInvalid := r.Replays == nil && succeeded > 0 && succeeded == invalid // a program may skip what it does not know
 	panickingServer, _ := t.mistakenServer(r, updatesPanic)
 	refusingServer, _ := t.mistakenServer(r, t.proposalsFail)
 	incomplete := slices.IndexFunc(r.Replays, func(p Replay) bool { return p.missingMethod != "" })
+
+	// The first reason that applies is reported.
 	switch {
 	case r.Interrupted:
 		return Say("interrupted after %s without a violation", steps)
@@ -459,8 +481,9 @@ func (t *Target) undecided(r *Result) Summary {
 		return Say("nothing was judged: the application has no property, and no upgrade succeeded")
 	case r.Replays == nil && t.Config.FailOn.Has(sequence.ProblemState) &&
 		!slices.ContainsFunc(r.Canisters, func(c CanisterResult) bool { return c.Upgrades.compared }):
-		return Say("--fail-on state judged nothing: no query was asked before and after an upgrade to the same module, " +
-			"except those that use random numbers")
+		return Say(
+			"--fail-on state judged nothing: no query was asked before and after an upgrade to the same module, " +
+				"except those that use random numbers")
 	case t.Config.FailOn.Has(sequence.ProblemNeverSucceeded) && r.failingUpdates() != "":
 		return r.undecidedAdvice(r.failingUpdates() + " in " + steps)
 	case refusingServer != nil:

@@ -14,11 +14,11 @@ type FSMUpgrade struct {
 	// From names the old version.
 	From    string          `json:"from"`
 	Verdict verdict.Verdict `json:"verdict"`
-	// Clauses names the machine and its old version, and gives the reason for the verdict. AddFSMUpgrades joins it
-	// into Summary.
+	// Clauses names the machine and its old version, and gives the reason for the verdict.
 	Clauses Summary `json:"-"`
-	Summary string  `json:"summary"`
-	Steps   uint64  `json:"steps"`
+	// Summary is the joined text of Clauses. AddFSMUpgrades sets it.
+	Summary string `json:"summary"`
+	Steps   uint64 `json:"steps"`
 	// Obstacle says why a search could not test the upgrade, or is "".
 	Obstacle string `json:"-"`
 }
@@ -27,24 +27,25 @@ type FSMUpgrade struct {
 // called once, after all judges have added their failures.
 func (r *Result) AddFSMUpgrades(upgrades []FSMUpgrade) {
 	r.FSMUpgrades = upgrades
-	var open Summary
+	var undecided Summary
 	for i, u := range upgrades {
 		upgrades[i].Summary = u.Clauses.String()
 		if u.Verdict == verdict.Undecided {
-			open = open.And(u.Clauses)
+			undecided = undecided.And(u.Clauses)
 		}
 	}
 
-	// A violation outranks an undecided upgrade.
-	if open != nil && r.Verdict != verdict.Violation {
+	// An undecided upgrade makes the whole result undecided, unless that is a violation.
+	if undecided != nil && r.Verdict != verdict.Violation {
 		if r.Verdict == verdict.Undecided {
-			open = open.And(r.Clauses)
+			undecided = undecided.And(r.Clauses)
 		} else {
 			r.addNote(wording.Format("note: apart from the upgrade, %s", r.Wording()))
 		}
-		r.Conclude(verdict.Undecided, open)
+		r.Conclude(verdict.Undecided, undecided)
 	}
 
+	// A result that held has every upgrade in its summary. Any other needs notes for those with another verdict.
 	var notes []string
 	for _, u := range upgrades {
 		if r.Verdict != verdict.Held && u.Verdict != r.Verdict {
