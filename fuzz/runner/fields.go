@@ -9,21 +9,23 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// Queries show only a part of a state, so a Go package's fields are compared across an upgrade too. A search
-// leaves that out while it has taken more than 1/witnessShare of the work. It has its own account, and so changes the
-// course of no search.
-const witnessShare = 10
+// Queries show only a part of a state, so a Go package's fields are compared across an upgrade too.
 
-// changedField begins the detail of such a failure's key, and changedReason its reason.
+// fieldCompareShare limits those comparisons: a search skips them while they have taken more than 1/fieldCompareShare
+// of its work. Their work is counted apart, and so changes the course of no search.
+const fieldCompareShare = 10
+
 const (
-	changedField  = "field "
+	// changedField begins the detail in the key of a changed field.
+	changedField = "field "
+	// changedReason begins the reason of a changed field.
 	changedReason = "changes its state: "
 )
 
 // memoryBefore returns the current state of a, which stays readable until the step ends. It returns nil unless a is a
 // Go package whose fields are to be compared.
 func (r *Runner) memoryBefore(a *App) *statesource.Canister {
-	overBudget := r.Bounded && r.only == nil && r.witnessWork*witnessShare > r.Work
+	overBudget := r.Bounded && r.focus == nil && r.fieldCompareWork*fieldCompareShare > r.Work
 	if !a.IsGoPackage() || overBudget {
 		return nil
 	}
@@ -34,18 +36,19 @@ func (r *Runner) memoryOf(a *App) *statesource.Canister {
 	return statesource.Named(statesource.FromExplorer(r.Explorer), a.Name)
 }
 
-// compareFields compares the state of a after its upgrade with the one before, which may be nil, and reports a loss.
+// compareFields compares the state of a after its upgrade with before, and reports a loss. It does nothing if before is
+// nil. fuel is the fuel that the upgrade has used.
 func (r *Runner) compareFields(a *App, before *statesource.Canister, fuel uint64) error {
 	if before == nil {
 		return nil
 	}
-	found, err := r.witness.Judge(before, r.memoryOf(a))
+	found, err := r.upgradeWitness.Judge(before, r.memoryOf(a))
 	if err != nil {
 		return err
 	}
-	r.witnessWork += found.Work
+	r.fieldCompareWork += found.Work
 
-	count := &r.Stats.Centers[a.upgrades]
+	count := &r.Stats.Centers[a.upgradeCenter]
 	count.compared = count.compared || found.Judged && len(found.NotCompared) == 0
 	count.notCompared = cmp.Or(count.notCompared, strings.Join(found.NotCompared, "; "))
 	count.inHook = cmp.Or(count.inHook, found.InHook)

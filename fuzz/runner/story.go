@@ -17,29 +17,35 @@ import (
 
 // Account describes the failure of a Go program. It is empty for any other canister.
 type Account struct {
+	// Story shows the calls with the fields that each has changed.
 	Story *story.Story `json:"story,omitempty"`
-	// Scenario has the same calls, for a native test. If Obstacle is not "", it says why there can be no such test.
+	// Scenario holds the same calls, for a native test.
 	Scenario gotest.Scenario `json:"-"`
-	Obstacle string          `json:"-"`
+	// Obstacle says why there can be no native test, or is "".
+	Obstacle string `json:"-"`
 
-	waits int // the steps that Story leaves out, because they only let time pass
+	// waits counts the steps that Story leaves out, because they only let time pass.
+	waits int
 }
 
-// AddNote adds a sentence to the story, if there are both.
+// AddNote adds a sentence to the story. It does nothing without a story, or if note is "".
 func (a *Account) AddNote(note string) {
 	if a.Story != nil && note != "" {
 		a.Story.Notes = append(a.Story.Notes, note)
 	}
 }
 
-// accountant applies the steps of a failure, and makes its Account.
-type accountant struct {
+// accountBuilder applies the steps of a failure, and makes its Account.
+type accountBuilder struct {
 	*Runner
 	Account
-	app      *App // the one that fails
+	// app is the canister that fails.
+	app *App
+	// names lists all configured canisters, whose states the story follows.
 	names    []string
 	recorder *record.Recorder
-	number   int // of the latest step in the story
+	// number is the number of the latest step in the story.
+	number int
 	// numbers maps the labels of steps to their numbers in the story.
 	numbers map[int]int
 }
@@ -52,7 +58,7 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 		return Account{}, nil
 	}
 
-	// The machine of a search discards the programs' output.
+	// The machine of a search discards the programs' output, which the story shows. So a new machine is needed.
 	if r.narrator == nil {
 		if r, err = r.newNarratedRunner(r.engine); err != nil {
 			return Account{}, err
@@ -60,12 +66,12 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 		defer func() { err = errors.Join(err, r.Close()) }()
 	}
 
-	a := &accountant{Runner: r, app: app, numbers: map[int]int{}}
+	a := &accountBuilder{Runner: r, app: app, numbers: map[int]int{}}
 	for _, app := range r.Apps {
 		a.names = append(a.names, app.Name)
 	}
 
-	// These steps count for no result.
+	// The repeated steps must not add to the counts of the result.
 	stats := r.Stats
 	defer func() { r.Stats, r.Kept, r.upgradeAsked = stats, nil, false }()
 	r.Stats = NewStats(r.Target)
@@ -73,6 +79,7 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 	r.Ended = nil
 	r.upgradeAsked = f.Problem == sequence.ProblemUpgrade
 
+	// If the failure does not repeat, there is no account.
 	err = a.applyAll(f.Trace.Steps())
 	if _, failed := errors.AsType[*Counterexample](err); !failed {
 		if err == ErrCutShort || err == ErrSkipped {
@@ -80,6 +87,7 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 		}
 		return Account{}, err
 	}
+
 	if err := a.end(f); err != nil {
 		return Account{}, err
 	}
@@ -90,7 +98,9 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 	return a.Account, nil
 }
 
-func (a *accountant) applyAll(steps []sequence.Step) error {
+// applyAll applies the steps from the initial state, and records each in the story and the scenario. It returns the
+// error that has ended them, which should be the failure.
+func (a *accountBuilder) applyAll(steps []sequence.Step) error {
 	err := a.Begin()
 	a.recorder = record.New(a.state(), record.Options{Start: a.Explorer.Time(), Private: a.Config.Private})
 	a.Kept = a.recorder.Kept
@@ -117,11 +127,11 @@ func (a *accountant) applyAll(steps []sequence.Step) error {
 	return err
 }
 
-func (a *accountant) state() *record.State { return record.StateOf(a.Explorer, a.names) }
-func (a *accountant) now() time.Time       { return time.Unix(0, a.Explorer.Time()).UTC() }
+func (a *accountBuilder) state() *record.State { return record.StateOf(a.Explorer, a.names) }
+func (a *accountBuilder) now() time.Time       { return time.Unix(0, a.Explorer.Time()).UTC() }
 
 // event describes the step that has just been applied.
-func (a *accountant) event(s *sequence.Step) record.Event {
+func (a *accountBuilder) event(s *sequence.Step) record.Event {
 	e := record.Event{Number: a.number, Time: a.Explorer.Time(), Canister: s.Canister, Result: a.narrator.result}
 	var texts []string
 	for _, event := range a.narrator.events {
@@ -145,7 +155,7 @@ func (a *accountant) event(s *sequence.Step) record.Event {
 }
 
 // ownLines returns the prints of Go programs, without the canister's name that the narrator has added.
-func (a *accountant) ownLines(prints []string) (lines []string) {
+func (a *accountBuilder) ownLines(prints []string) (lines []string) {
 	for _, print := range prints {
 		if text, isGo := a.goPrint(print); isGo {
 			lines = append(lines, text)
@@ -172,7 +182,7 @@ func (t *Target) dropGoPrints(events []Event) {
 }
 
 // addToScenario adds the step that has just been applied, if a native test must make it. later are the steps after it.
-func (a *accountant) addToScenario(s *sequence.Step, later []sequence.Step) {
+func (a *accountBuilder) addToScenario(s *sequence.Step, later []sequence.Step) {
 	switch {
 	case s.Action == sequence.Wait || s.Action == sequence.Rest:
 	case s.Canister != a.app.Name || s.Action.Delivers():
@@ -180,7 +190,8 @@ func (a *accountant) addToScenario(s *sequence.Step, later []sequence.Step) {
 	case s.Action == sequence.Upgrade:
 		a.Obstacle = fmt.Sprintf("step %d is an upgrade", a.number)
 	case s.Action == sequence.Call:
-		// A replica discards the effects of a query and of a panic, and a native test would not.
+		// A replica discards the effects of a query and of a panic, and a native test would not. So such a call is made
+		// only if it is the final panic, or if a later call uses its reply.
 		status := a.narrator.result.Status
 		tookEffect := status == fsm.StatusReplied && !slices.Contains(a.app.AllQueries(), s.Method)
 		if tookEffect || len(later) == 0 && status == fsm.StatusTrapped || sequence.IsReferred(later, s.Label) {
@@ -198,8 +209,8 @@ func (a *accountant) addToScenario(s *sequence.Step, later []sequence.Step) {
 	}
 }
 
-// end adds the check that has failed, if f is that of a property, and completes the scenario.
-func (a *accountant) end(f *Counterexample) error {
+// end completes the scenario. If f is the failure of a property, it also adds the failed check to the story.
+func (a *accountBuilder) end(f *Counterexample) error {
 	isProperty := f.Problem == sequence.ProblemInvariant || f.Problem == sequence.ProblemAtRest
 	switch {
 	case a.app.Restored:

@@ -6,31 +6,34 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate/statesource"
 )
 
-// creation is a raft.FSM as a guessed constructor has made it.
-type creation struct {
-	// memory lasts as long as Runner.First.
+// Without a lockstepFSM, the build guesses how to create a raft.FSM. That may leave a field nil which the user's server
+// would have set, such as a callback. A panic on such a field is no defect, and this file recognizes it.
+
+// guessedMachine is the state of a raft.FSM directly after its guessed constructor has made it.
+type guessedMachine struct {
+	// memory stays readable as long as Runner.First does.
 	memory gostate.Memory
-	// opened has a state of each release that was read. Only a panic needs one.
+	// opened caches one opened state of each release. It is filled only when a panic is examined.
 	opened map[*Release]*gostate.State
 }
 
-// keepCreations must be called in the first state.
-func (r *Runner) keepCreations() {
-	r.creations = map[string]*creation{}
+// saveGuessedMachines fills r.guessedMachines. It must be called in the initial state.
+func (r *Runner) saveGuessedMachines() {
+	r.guessedMachines = map[string]*guessedMachine{}
 	for _, a := range r.Apps {
 		if a.serverFields == nil {
 			continue
 		}
 		if c := statesource.Named(statesource.FromExplorer(r.Explorer), a.Name); c != nil {
-			r.creations[a.Name] = &creation{memory: c.Memory, opened: map[*Release]*gostate.State{}}
+			r.guessedMachines[a.Name] = &guessedMachine{memory: c.Memory, opened: map[*Release]*gostate.State{}}
 		}
 	}
 }
 
-// UnsetField returns the path of the field that has made the last call of a canister panic, if that is nil only because
-// the machine's creation was guessed. Otherwise it returns "".
+// UnsetField returns the path of the nil field that has made the last call of the named canister panic with result. The
+// field must have been nil since the machine's guessed creation. Otherwise UnsetField returns "".
 func (r *Runner) UnsetField(name string, result *fsm.Result) string {
-	created := r.creations[name]
+	created := r.guessedMachines[name]
 	if created == nil || result.Status != fsm.StatusTrapped {
 		return ""
 	}
@@ -50,8 +53,9 @@ func (r *Runner) UnsetField(name string, result *fsm.Result) string {
 	return ""
 }
 
-// isNil reports whether a field is nil in a memory of a release. A state that cannot be read excuses no panic.
-func (c *creation) isNil(release *Release, memory gostate.Memory, path string) bool {
+// isNil reports whether the field at path is nil in a memory of a release. It returns false if the state cannot be
+// read, so that no panic is excused.
+func (c *guessedMachine) isNil(release *Release, memory gostate.Memory, path string) bool {
 	if c.opened[release] == nil {
 		layout, err := gostate.ReadProgram(release.Module.Wasm)
 		if err != nil {

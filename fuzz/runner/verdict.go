@@ -13,8 +13,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// Summarize adds the counts, the notes and the verdict to a result. If guided is set, a canister that ran without
-// coverage gets a note.
+// This file turns the counts of a search or a replay into its verdict. A confirmed failure is a violation. Otherwise
+// the result is undecided if too little was judged, and else it holds, with a caveat for each gap.
+
+// Summarize adds the counts, the notes and the verdict to a result. guided is set if the search has used coverage, and
+// a canister that ran without it then gets a note.
 func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bool) {
 	r.Faults = total.faults
 	r.Terms = t.Terms()
@@ -33,22 +36,26 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 			a.addEntryNotes(r, &r.Canisters[len(r.Canisters)-1])
 		}
 	}
+
+	// JSON must have empty lists, and not null.
 	if r.Violations == nil {
 		r.Violations = []*Failure{}
 	}
 	if r.Warnings == nil {
 		r.Warnings = []*Failure{}
 	}
+
 	for _, note := range r.UnitTestNotes() {
 		r.addNote(note)
 	}
 	t.addNotes(r, guided)
+
 	t.Decide(r)
 	if !r.Interrupted {
 		_, r.Outline = t.mistakenServer(r, updatesPanic, t.proposalsFail)
 	}
-	if total.missing != "" && r.Verdict != verdict.Violation {
-		r.Conclude(verdict.Undecided, Say("%s", total.missing))
+	if total.missingFunction != "" && r.Verdict != verdict.Violation {
+		r.Conclude(verdict.Undecided, Say("%s", total.missingFunction))
 	}
 }
 
@@ -82,10 +89,12 @@ func (t *Target) addUncalledForGoValues(r *Result, a *App) {
 	}
 }
 
+// result returns the counts and the coverage of a. needsAllKinds is set if every kind of command must succeed for a
+// pass.
 func (a *App) result(total *Stats, coverage Coverage, needsAllKinds bool) CanisterResult {
 	c := CanisterResult{Name: a.Name, Principal: a.principal(), Ignored: a.Last.ignored, FSM: a.FSM,
 		moduleFlags: a.ModuleFlags,
-		Upgrades:    total.Centers[a.upgrades],
+		Upgrades:    total.Centers[a.upgradeCenter],
 		Functions:   coverage.functions(a.Hash), Properties: []NamedCounts{}, Methods: []NamedCounts{}}
 	for _, p := range a.Last.properties() {
 		c.Properties = append(c.Properties, a.countsOf(p, total))
@@ -97,6 +106,7 @@ func (a *App) result(total *Stats, coverage Coverage, needsAllKinds bool) Canist
 			c.Methods = append(c.Methods, n)
 		}
 	}
+
 	if m := coverage[a.Hash]; m != nil {
 		_, c.Go = m.Module.Program.Metadata(gobuild.Metadata)
 	}
@@ -153,7 +163,7 @@ func (r *Result) failingUpdates() string {
 		return r.failingCommands()
 	}
 	return fmt.Sprintf("%d of %s never succeeded", never, display.Count(all, "update")) +
-		clause(", and ", r.failingCommands())
+		prefixIfAny(", and ", r.failingCommands())
 }
 
 // failingAdvice returns failing, which is a clause about updates that never succeeded, followed by their likely cause
@@ -163,7 +173,7 @@ func (r *Result) failingAdvice(failing string) Summary {
 	methods := r.NeverSucceeded()
 	if i := obstacle(methods); i >= 0 {
 		m := methods[i]
-		s = s.Then("The likely obstacle is %s (%s)", wording.Titled(m.Name), wording.Answer(m.progress.text))
+		s = s.Then("The likely obstacle is %s (%s)", wording.Titled(m.Name), wording.Answer(m.refusal.text))
 		return s.Then("%s", r.argumentsAdvice(m.Name))
 	}
 
@@ -224,11 +234,12 @@ func (r *Result) searchCaveats() Summary {
 
 	s = s.And(r.warningCaveats(sequence.ProblemRefusedValue, "fails with a value that an unmarshaler refuses"),
 		r.warningCaveats(sequence.ProblemNativeOnly, "failed in the native search only"), r.UncheckedTests())
+
 	if len(r.uncalled) > 0 {
 		s = s.But("no call of %s was generated", wording.Join(r.uncalled, " or "))
 	}
-	if len(r.unknown) > 0 {
-		s = s.But("%s got random bytes for commands", wording.Join(r.unknown, ", "))
+	if len(r.unknownCommands) > 0 {
+		s = s.But("%s got random bytes for commands", wording.Join(r.unknownCommands, ", "))
 	}
 	if len(r.onlyGiven) > 0 {
 		s = s.But("only your own commands succeeded in %s", wording.Join(r.onlyGiven, ", "))
@@ -251,6 +262,7 @@ func (f *Failure) isRefusal() bool {
 	return f.Problem == sequence.ProblemState && strings.HasPrefix(f.Reason, refusedReason)
 }
 
+// addNotes adds the notes about what was not called, upgraded or judged in each canister.
 func (t *Target) addNotes(r *Result, guided bool) {
 	note := func(format string, args ...any) { r.addNote(wording.Format(format, args...)) }
 	for i, c := range r.Canisters {
@@ -266,6 +278,7 @@ func (t *Target) addNotes(r *Result, guided bool) {
 			note("%s was not called: no argument of its types can be generated.",
 				wording.Method(sequence.MethodText(c.Name, name)))
 		}
+
 		if a.First == a.Last && slices.ContainsFunc(r.Violations, func(f *Failure) bool {
 			return f.Problem == sequence.ProblemUpgrade && f.Canister == c.Name && refusesMigration(f.Reason)
 		}) {
@@ -278,6 +291,8 @@ func (t *Target) addNotes(r *Result, guided bool) {
 		if field := c.Upgrades.inHook; field != "" {
 			note("An upgrade of %s changed %s. That is inside a hook, so it was not judged.", c.Name, field)
 		}
+
+		// The remaining notes are about the gaps of a search that has found nothing.
 		if len(r.Violations) > 0 || r.Replays != nil {
 			continue
 		}
@@ -292,7 +307,8 @@ func (t *Target) addNotes(r *Result, guided bool) {
 		case u.Succeeded < u.Calls && refusesMigration(u.Why):
 			note("%s cannot be upgraded to itself, which is usual for a release with a migration.", c.Name)
 		}
-		if i := slices.IndexFunc(a.Last.Methods, (*Method).guessed); i >= 0 && a.Interface == nil {
+
+		if i := slices.IndexFunc(a.Last.Methods, (*Method).hasGuessedArgs); i >= 0 && a.Interface == nil {
 			note("%s has no Candid interface, so its arguments were guessed. Give one with --did.", c.Name)
 		} else if i >= 0 {
 			note("The Candid interface of %s lacks %s, so its arguments were guessed.", c.Name, a.Last.Methods[i].Name)
@@ -300,6 +316,7 @@ func (t *Target) addNotes(r *Result, guided bool) {
 		if c.Edges == 0 && guided && slices.ContainsFunc(c.Methods, NamedCounts.called) {
 			note("%s ran without guidance: it has no memory, or is too large for probes.", c.Name)
 		}
+
 		for _, p := range c.Properties {
 			title := wording.Method(c.Name + "." + p.Name)
 			if p.outOfTime {
@@ -313,7 +330,8 @@ func (t *Target) addNotes(r *Result, guided bool) {
 			}
 		}
 	}
-	declined := func(m NamedCounts) bool { return m.declined > 0 }
+
+	declined := func(m NamedCounts) bool { return m.guessedRefusals > 0 }
 	if len(r.Violations) == 0 && r.Replays == nil && slices.ContainsFunc(r.NeverSucceeded(), declined) {
 		note("Replies such as false, null and error messages were taken for refusals. That is a guess.")
 	}
@@ -322,8 +340,8 @@ func (t *Target) addNotes(r *Result, guided bool) {
 	}
 }
 
-// guessed reports whether the search generates the arguments of m without knowing their types.
-func (m *Method) guessed() bool { return !m.Described && len(m.Args) == 0 }
+// hasGuessedArgs reports whether the search generates the arguments of m without knowing their types.
+func (m *Method) hasGuessedArgs() bool { return !m.Described && len(m.Args) == 0 }
 
 func (n NamedCounts) called() bool { return n.Calls > 0 }
 
@@ -338,8 +356,8 @@ func (t *Target) Decide(r *Result) {
 	}
 }
 
-// extendPass adds sentences to the summary of a result that held. For modules, the caller must have stored them in r:
-// their summary has a fixed order, so it is built anew.
+// extendPass adds sentences to the summary of a result that held. If the result has modules, the caller must already
+// have stored the sentences in r: that summary has a fixed order, so it is built anew from r.
 func (r *Result) extendPass(sentences Summary) {
 	if r.Verdict == verdict.Held && r.WithoutModule {
 		r.Conclude(verdict.Held, r.Clauses.And(sentences))
@@ -355,7 +373,8 @@ func (r *Result) heldSummary() Summary {
 	return r.held(nil)
 }
 
-// held returns the summary of modules that held. failing follows their other caveats, and may be empty.
+// held returns the summary of a result with modules that held. failing has the caveat about updates that never
+// succeeded, and may be empty. It follows the other caveats.
 func (r *Result) held(failing Summary) Summary {
 	work, caveats := display.Count(r.Steps, "step"), r.searchCaveats().And(failing)
 	if r.Replays != nil {
@@ -374,15 +393,15 @@ func (r *Result) held(failing Summary) Summary {
 		passed = "no upgrade failed"
 	}
 
-	s := Say("%s in %s", passed, work).And(caveats, r.upgradeSentences(), r.onTwins)
-	if r.onTwins == nil && properties == 0 {
+	s := Say("%s in %s", passed, work).And(caveats, r.upgradeSentences(), r.twinSentences)
+	if r.twinSentences == nil && properties == 0 {
 		s = s.Then("The application was not judged: it has no property")
 	}
-	return s.And(r.onNativeRuns, r.onAccepted)
+	return s.And(r.nativeRunSentences, r.acceptedSentence)
 }
 
-// Headline is like Wording, whose beginning scripts match, but for a reader. It names updates that never succeeded
-// before the good news, since the code behind them was not tested.
+// Headline is like Wording, but for a reader at a terminal. It names the updates that never succeeded before the good
+// news, since the code behind them was not tested. Wording cannot, since scripts match its beginning.
 func (r *Result) Headline() wording.Text {
 	if failing := r.failingUpdates(); failing != "" && r.Verdict == verdict.Held && !r.WithoutModule {
 		return r.failingAdvice(failing).Then("Otherwise %s", r.held(nil).Wording()).Wording()
@@ -422,12 +441,15 @@ func (t *Target) undecided(r *Result) Summary {
 			}
 		}
 	}
+
 	ticks := slices.ContainsFunc(t.Apps, func(a *App) bool { return a.Ticks })
 	steps := display.Count(r.Steps, "step")
 	onlyInvalid := r.Replays == nil && succeeded > 0 && succeeded == invalid // a program may skip what it does not know
 	panickingServer, _ := t.mistakenServer(r, updatesPanic)
 	refusingServer, _ := t.mistakenServer(r, t.proposalsFail)
 	incomplete := slices.IndexFunc(r.Replays, func(p Replay) bool { return p.missingMethod != "" })
+
+	// The first reason that applies is reported.
 	switch {
 	case r.Interrupted:
 		return Say("interrupted after %s without a violation", steps)
@@ -436,10 +458,10 @@ func (t *Target) undecided(r *Result) Summary {
 	case panickingServer != nil:
 		return Say("%s", panickingServer)
 	case r.Replays == nil && succeeded == 0 && (updates > 0 || !ticks):
-		return r.gateAdvice("no update succeeded in " + steps)
-	case onlyInvalid && len(r.unknown) > 0 && r.failingCommands() == "":
+		return r.undecidedAdvice("no update succeeded in " + steps)
+	case onlyInvalid && len(r.unknownCommands) > 0 && r.failingCommands() == "":
 		return Say("no command was decoded in %s: %s got random bytes, and their contents had no effect",
-			steps, wording.Join(r.unknown, ", ")).Then("Give commands with --call or --workload")
+			steps, wording.Join(r.unknownCommands, ", ")).Then("Give commands with --call or --workload")
 	case onlyInvalid:
 		return r.failingAdvice("no kind of command succeeded in " + steps)
 	case incomplete >= 0:
@@ -459,10 +481,11 @@ func (t *Target) undecided(r *Result) Summary {
 		return Say("nothing was judged: the application has no property, and no upgrade succeeded")
 	case r.Replays == nil && t.Config.FailOn.Has(sequence.ProblemState) &&
 		!slices.ContainsFunc(r.Canisters, func(c CanisterResult) bool { return c.Upgrades.compared }):
-		return Say("--fail-on state judged nothing: no query was asked before and after an upgrade to the same module, " +
-			"except those that use random numbers")
+		return Say(
+			"--fail-on state judged nothing: no query was asked before and after an upgrade to the same module, " +
+				"except those that use random numbers")
 	case t.Config.FailOn.Has(sequence.ProblemNeverSucceeded) && r.failingUpdates() != "":
-		return r.gateAdvice(r.failingUpdates() + " in " + steps)
+		return r.undecidedAdvice(r.failingUpdates() + " in " + steps)
 	case refusingServer != nil:
 		return Say("%s", refusingServer)
 	case r.UnconfirmedProperty() != nil:

@@ -17,60 +17,76 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
+// A search without a violation passes only if its twins have compared enough. This file counts what they have compared
+// and left out, and words that for the verdict.
+
 // Counts say what a Checker has compared, and what it could not.
 type Counts struct {
-	// sequences counts those that have changed the state, and reading those of them that have read each source.
+	// sequences counts the sequences that were checked for nondeterminism, and in which an update has run to its end.
 	sequences uint64
-	reading   [hooks.Sources]uint64
-	// restores counts the snapshots of changed states that were restored into new instances, and lagging into others.
-	restores, lagging uint64
+	// sequencesReading counts for each source how many of those sequences have read it.
+	sequencesReading [hooks.Sources]uint64
+	// restores counts the snapshots after an update that were restored into a new instance.
+	restores uint64
+	// laggingRestores counts the snapshots after an update that were restored into a lagging instance.
+	laggingRestores uint64
+	// callsAfterRestore counts the calls on restored sides whose replies were compared.
 	callsAfterRestore uint64
-	retention         retention
-	// overlaps counts the snapshots that were persisted after later calls. blocksApply is set if an open one has made
-	// a call wait, and live as difference.isLive.
-	overlaps          uint64
-	blocksApply, live bool
+	// retention is the evidence that snapshots keep the state.
+	retention retention
+	// overlaps counts the snapshots that were persisted after later calls, and then compared.
+	overlaps uint64
+	// blocksApply is set if a call has blocked between Snapshot and Persist.
+	blocksApply bool
+	// live is set if there was a liveWarning.
+	live bool
 	// refusedWhenNew is set if Snapshot has returned an error for a state that no update had changed.
 	refusedWhenNew bool
-	// refusedAfterNoise is set if it has returned one after an entry that was no command.
-	refusedAfterNoise bool
+	// refusedAfterInvalidEntry is set if Snapshot has returned an error after an entry that was no command.
+	refusedAfterInvalidEntry bool
 
 	// tooSlow counts the runs that have ended at one of Lockstep's limits.
 	tooSlow uint64
-	// unreadable says why no field can be read, or is "". skipped has the parts of the state that were not compared.
+	// unreadable says why no field can be read, or is "".
 	unreadable string
-	skipped    []string
+	// skipped lists the parts of the state that were not compared.
+	skipped []string
 	// unstable has the methods whose replies after a Restore were not compared, since they depend on an order.
 	unstable []string
-	// unordered has the queries whose order after a Restore was put down to local fields.
+	// unordered lists the queries whose different order after a Restore was attributed to local fields.
 	unordered []string
 	// private has the methods whose replies after a Restore differed in private fields.
 	private []string
-	// otherOffsets has those whose times had the offset of the restored side's zone.
+	// otherOffsets lists the methods whose replies had times with the offset of the restored side's zone.
 	otherOffsets []string
 	// localTimes has the fields and replies whose times had the offset of each twin's own zone.
 	localTimes []string
 	// telemetry has the libraries whose insides were not compared.
 	telemetry []string
-	// guesses has the differences that were taken for layout.
+	// guesses lists the differences that were assumed to be in a container's layout, and not in its data.
 	guesses []string
-	// unset has the fields of the unsetWarnings.
+	// unset lists the nil fields that have caused an unsetWarning.
 	unset []string
 }
 
-// maxCounted limits the lists in Counts, and maxNamed the part of one that a verdict shows.
-const maxCounted, maxNamed = 1000, 5
+const (
+	// maxCounted limits the length of a list that addNames builds.
+	maxCounted = 1000
+	// maxNamed limits the names that a verdict shows of one list.
+	maxNamed = 5
+)
 
-// shortened returns the first names of a list, and then the number of the others.
-func shortened(names []string) []string {
+// abbreviated returns the first names of a list, and then the number of the others.
+func abbreviated(names []string) []string {
 	if len(names) <= maxNamed {
 		return names
 	}
 	return append(names[:maxNamed:maxNamed], fmt.Sprintf("and %d more", len(names)-maxNamed))
 }
 
-func listed(names []string) string { return strings.Join(shortened(names), ", ") }
+func joinNames(names []string) string { return strings.Join(abbreviated(names), ", ") }
 
+// addNames appends the names that list lacks, up to a length of maxCounted.
 func addNames(list []string, names ...string) []string {
 	for _, name := range names {
 		if len(list) < maxCounted && !slices.Contains(list, name) {
@@ -83,6 +99,7 @@ func addNames(list []string, names ...string) []string {
 func (n *Counts) addSkipped(parts ...string) { n.skipped = addNames(n.skipped, parts...) }
 func (n *Counts) addUnstable(method string)  { n.unstable = addNames(n.unstable, method) }
 
+// addComparison notes what a comparison has skipped or guessed.
 func (n *Counts) addComparison(found *gostate.TwinChanges) {
 	n.addSkipped(found.NotCompared()...)
 	n.telemetry = addNames(n.telemetry, found.Telemetry...)
@@ -91,8 +108,9 @@ func (n *Counts) addComparison(found *gostate.TwinChanges) {
 	}
 }
 
+// addSequence counts a run whose twins have been checked. read holds the sources that it has read.
 func (n *Counts) addSequence(r *run, read *reads) {
-	if r.cut {
+	if r.truncated {
 		n.tooSlow++
 	}
 	if !r.changesState() {
@@ -100,7 +118,7 @@ func (n *Counts) addSequence(r *run, read *reads) {
 	}
 	n.sequences++
 	for source := range read {
-		n.reading[source] += uint64(min(read[source], 1))
+		n.sequencesReading[source] += uint64(min(read[source], 1))
 	}
 }
 
@@ -110,7 +128,7 @@ func (n *Counts) addRestore(saved *run, t trial) {
 	case t.lag == 0:
 		n.restores++
 	default:
-		n.lagging++
+		n.laggingRestores++
 	}
 }
 
@@ -123,18 +141,18 @@ func (t Totals) Add(c *Checker) {
 	t[c.Program] = n
 
 	n.sequences += other.sequences
-	for i := range n.reading {
-		n.reading[i] += other.reading[i]
+	for i := range n.sequencesReading {
+		n.sequencesReading[i] += other.sequencesReading[i]
 	}
 	n.restores += other.restores
-	n.lagging += other.lagging
+	n.laggingRestores += other.laggingRestores
 	n.callsAfterRestore += other.callsAfterRestore
 	n.overlaps += other.overlaps
 	n.blocksApply = n.blocksApply || other.blocksApply
 	n.live = n.live || other.live
 	n.retention.add(&other.retention)
 	n.refusedWhenNew = n.refusedWhenNew || other.refusedWhenNew
-	n.refusedAfterNoise = n.refusedAfterNoise || other.refusedAfterNoise
+	n.refusedAfterInvalidEntry = n.refusedAfterInvalidEntry || other.refusedAfterInvalidEntry
 	n.tooSlow += other.tooSlow
 	n.unreadable = cmp.Or(n.unreadable, other.unreadable)
 	n.addSkipped(other.skipped...)
@@ -148,9 +166,10 @@ func (t Totals) Add(c *Checker) {
 	n.telemetry = addNames(n.telemetry, other.telemetry...)
 }
 
-// Amend adds the checks that failOn names, and those that are on by default, to a result that has its verdict. It makes
-// the result undecided if one that is required has judged nothing.
+// Amend adds the results of twins to r, which already has a verdict. It covers the checks that failOn names, and those
+// that are on by default. It makes a pass undecided if a required check has judged nothing.
 func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.Set[sequence.Problem]) {
+	// There is nothing to add without twins, or after a violation that is more than a field difference.
 	named := slices.ContainsFunc(failOn, sequence.Problem.NeedsTwins)
 	if !named && !target.Config.UsesTwins() || r.Verdict == verdict.Violation && len(r.Consequences()) > 0 {
 		return
@@ -160,7 +179,9 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 	undecided := ""
 	programs := slices.SortedFunc(maps.Keys(t), func(a, b *Program) int { return cmp.Compare(a.Name, b.Name) })
 	for _, p := range programs {
-		requires := func(problem sequence.Problem) bool { return failOn.Has(problem) || target.Requires(p.Name, problem) }
+		requires := func(problem sequence.Problem) bool {
+			return failOn.Has(problem) || target.Requires(p.Name, problem)
+		}
 		fails := func(problem sequence.Problem) bool {
 			return requires(problem) || (r.Replays == nil && target.FailsOn(p.Name, problem))
 		}
@@ -170,17 +191,20 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 
 		v := programVerdict{Program: p, Counts: t[p], replay: r.Replays != nil}
 		if len(target.Apps) > 1 {
-			v.of = " of " + p.Name
+			v.ofProgram = " of " + p.Name
 		}
 		if fails(sequence.ProblemNondeterminism) {
-			passed, undecided = append(passed, v.agreed()), cmp.Or(undecided, v.whyNoTwins())
+			passed, undecided = append(passed, v.twinsSentence()), cmp.Or(undecided, v.whyNoTwins())
 		}
+
+		// A check of snapshots that is not required, and has seen no loss, leaves only a caveat if it has judged too
+		// little.
 		switch why := v.whyNoRestores(); {
 		case !fails(sequence.ProblemSnapshots):
 		case p.Pair && why != "" && !requires(sequence.ProblemSnapshots) && len(v.retention.lost) == 0:
-			gaps = append(gaps, "the search has judged too little of Snapshot and Restore"+v.of)
+			gaps = append(gaps, "the search has judged too little of Snapshot and Restore"+v.ofProgram)
 		case p.Pair:
-			passed, undecided = append(passed, v.restored()), cmp.Or(undecided, why)
+			passed, undecided = append(passed, v.restoresSentence()), cmp.Or(undecided, why)
 			if undecided == "" {
 				gaps = append(gaps, v.retentionGaps()...)
 			}
@@ -188,14 +212,16 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 			gaps = append(gaps, p.missingPair())
 		}
 
-		// The user must learn of it with the rows, or accepting those would leave the search undecided.
+		// Mention a lost package variable together with the field differences. Otherwise the user would accept those,
+		// and only then learn that the search is undecided.
 		losesVariable := p.isFSM && !v.replay && len(v.retention.lost) > 0
 		if losesVariable && r.Verdict == verdict.Violation {
 			r.Notes = append(r.Notes, display.OneLine(v.whyNotRetained())+".")
 		}
-		gaps = append(gaps, p.warned(r.Warnings)...)
+		gaps = append(gaps, p.warningCaveats(r.Warnings)...)
 		gaps = append(gaps, v.gaps()...)
 	}
+
 	for _, a := range target.Apps {
 		if named && !slices.ContainsFunc(programs, func(p *Program) bool { return p.Name == a.Name }) {
 			gaps = append(gaps, a.Name+" had no twins, since it was not given as a Go package's source")
@@ -208,8 +234,8 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 	r.AddTwinSummary(runner.Clauses(runner.Sentence, passed...).And(runner.Clauses(runner.TwinCaveat, gaps...)))
 }
 
-// warned returns a clause for each warning of the program's nondeterminism.
-func (p *Program) warned(warnings []*runner.Failure) (clauses []string) {
+// warningCaveats returns a clause for each warning of the program's nondeterminism.
+func (p *Program) warningCaveats(warnings []*runner.Failure) (clauses []string) {
 	for _, w := range warnings {
 		if w.Problem == sequence.ProblemNondeterminism && w.Canister == p.Name {
 			reason, _, _ := strings.Cut(w.Reason, "; no ")
@@ -223,12 +249,14 @@ func (p *Program) warned(warnings []*runner.Failure) (clauses []string) {
 type programVerdict struct {
 	*Program
 	*Counts
-	// of names the program, if there are several.
-	of     string
+	// ofProgram is " of NAME" if the application has several programs, and otherwise "".
+	ofProgram string
+	// replay is set if the verdict is that of a replay, and not of a search.
 	replay bool
 }
 
-func (v programVerdict) agreed() string {
+// twinsSentence returns the sentence for a passed check of nondeterminism, with the sources that were read.
+func (v programVerdict) twinsSentence() string {
 	var read []string
 	for _, group := range []struct {
 		name    string
@@ -242,7 +270,7 @@ func (v programVerdict) agreed() string {
 	} {
 		var n uint64
 		for _, source := range group.sources {
-			n = max(n, v.reading[source])
+			n = max(n, v.sequencesReading[source])
 		}
 		if n > 0 {
 			read = append(read, display.Count(n, "")+" read "+group.name)
@@ -251,24 +279,27 @@ func (v programVerdict) agreed() string {
 
 	sequences := display.Count(v.sequences, "sequence")
 	if read == nil {
-		return fmt.Sprintf("The updates%s read no order, no random numbers and no clock in %s", v.of, sequences)
+		return fmt.Sprintf("The updates%s read no order, no random numbers and no clock in %s", v.ofProgram, sequences)
 	}
 	if last := len(read) - 1; last > 1 {
 		read = []string{strings.Join(read[:last], ", "), read[last]}
 	}
-	return fmt.Sprintf("Twins%s agreed in %s, of which %s", v.of, sequences, strings.Join(read, " and "))
+	return fmt.Sprintf("Twins%s agreed in %s, of which %s", v.ofProgram, sequences, strings.Join(read, " and "))
 }
 
-func (v programVerdict) restored() string {
-	text := fmt.Sprintf("Snapshots%s were restored into %s and %s, and %s agreed afterwards", v.of,
-		display.Count(v.restores, "new instance"), display.Count(v.lagging, "lagging one"),
+// restoresSentence returns the sentence for a passed check of snapshots.
+func (v programVerdict) restoresSentence() string {
+	text := fmt.Sprintf("Snapshots%s were restored into %s and %s, and %s agreed afterwards", v.ofProgram,
+		display.Count(v.restores, "new instance"), display.Count(v.laggingRestores, "lagging one"),
 		display.Count(v.callsAfterRestore, "call"))
 	if v.overlaps > 0 {
-		text += fmt.Sprintf(", as did %s with commands between Snapshot and Persist", display.Count(v.overlaps, "replica"))
+		text += fmt.Sprintf(", as did %s with commands between Snapshot and Persist",
+			display.Count(v.overlaps, "replica"))
 	}
 	return text
 }
 
+// whyNoTwins returns the reason why the check of nondeterminism cannot count as a pass, or "" if it can.
 func (v programVerdict) whyNoTwins() string {
 	const flag = "--fail-on " + string(sequence.ProblemNondeterminism)
 	switch {
@@ -283,6 +314,7 @@ func (v programVerdict) whyNoTwins() string {
 	return ""
 }
 
+// whyNoRestores returns the reason why the check of snapshots cannot count as a pass, or "" if it can.
 func (v programVerdict) whyNoRestores() string {
 	const flag = "--fail-on " + string(sequence.ProblemSnapshots)
 	switch {
@@ -307,6 +339,8 @@ func (v programVerdict) gaps() (clauses []string) {
 	for _, field := range v.unset {
 		clauses = append(clauses, metadata.UnsetCaveat(field))
 	}
+
+	// Parts of the state that were left out.
 	if len(v.Local) > 0 {
 		var names []string
 		for _, f := range v.Local {
@@ -319,50 +353,58 @@ func (v programVerdict) gaps() (clauses []string) {
 		clauses = append(clauses, "//lockstep:local excused "+strings.Join(names, ", "))
 	}
 	if len(v.guesses) > 0 {
-		clauses = append(clauses, "differences"+v.of+" were guessed to be layout, not data: "+listed(v.guesses))
+		clauses = append(clauses,
+			"differences"+v.ofProgram+" were guessed to be layout, not data: "+joinNames(v.guesses))
 	}
 	if len(v.telemetry) > 0 {
-		clauses = append(clauses, "the insides of "+listed(v.telemetry)+" counted as local")
+		clauses = append(clauses, "the insides of "+joinNames(v.telemetry)+" counted as local")
 	}
 	if len(v.skipped) > 0 {
-		parts := strings.Join(shortened(v.skipped), "; ")
-		clauses = append(clauses, "a part of the state"+v.of+" was not compared ("+parts+")")
+		parts := strings.Join(abbreviated(v.skipped), "; ")
+		clauses = append(clauses, "a part of the state"+v.ofProgram+" was not compared ("+parts+")")
 	}
+
+	// Replies and times that were not compared exactly.
 	if len(v.unstable) > 0 {
 		clauses = append(clauses, fmt.Sprintf("some replies of %s were not judged, since they depend on map order "+
-			"(see --fail-on %s)", listed(v.unstable), sequence.ProblemNondeterminism))
+			"(see --fail-on %s)", joinNames(v.unstable), sequence.ProblemNondeterminism))
 	}
 	if len(v.unordered) > 0 {
-		clauses = append(clauses, "another order in "+listed(v.unordered)+" was guessed to come from local fields")
+		clauses = append(clauses, "another order in "+joinNames(v.unordered)+" was guessed to come from local fields")
 	}
 	if len(v.private) > 0 {
-		clauses = append(clauses, "private fields in replies of "+listed(v.private)+" differed after Restore")
+		clauses = append(clauses, "private fields in replies of "+joinNames(v.private)+" differed after Restore")
 	}
 	if len(v.otherOffsets) > 0 {
-		clauses = append(clauses, "after Restore, times in replies of "+listed(v.otherOffsets)+
+		clauses = append(clauses, "after Restore, times in replies of "+joinNames(v.otherOffsets)+
 			" have the host's offset")
 	}
 	if len(v.localTimes) > 0 {
-		clauses = append(clauses, "times"+v.of+" in time.Local have each host's offset, and only their instants were "+
-			"compared (call UTC if they are encoded): "+listed(slices.Sorted(slices.Values(v.localTimes))))
+		clauses = append(clauses,
+			"times"+v.ofProgram+" in time.Local have each host's offset, and only their instants were "+
+				"compared (call UTC if they are encoded): "+joinNames(slices.Sorted(slices.Values(v.localTimes))))
 	}
+
+	// Trials and runs that were incomplete.
 	if v.live {
-		clauses = append(clauses, "snapshots"+v.of+" hold commands that Raft applies again after Restore, and Persist "+
-			"was not checked for data races")
+		clauses = append(clauses,
+			"snapshots"+v.ofProgram+" hold commands that Raft applies again after Restore, and Persist "+
+				"was not checked for data races")
 	}
 	if v.blocksApply {
-		clauses = append(clauses, "an open snapshot"+v.of+" blocks Apply, so not all commands ran before Persist")
+		clauses = append(clauses,
+			"an open snapshot"+v.ofProgram+" blocks Apply, so not all commands ran before Persist")
 	} else if v.isFSM && v.overlaps == 0 && v.restores > 0 && !v.replay {
-		clauses = append(clauses, "no command"+v.of+" ran between Snapshot and Persist")
+		clauses = append(clauses, "no command"+v.ofProgram+" ran between Snapshot and Persist")
 	}
 	if v.refusedWhenNew {
 		clauses = append(clauses, v.Name+".Snapshot fails before the first change, which is allowed")
 	}
-	if v.refusedAfterNoise {
+	if v.refusedAfterInvalidEntry {
 		clauses = append(clauses, v.Name+".Snapshot fails after an invalid entry, which is allowed")
 	}
 	if v.tooSlow > 0 {
-		runs := display.Count(v.tooSlow, "run") + v.of
+		runs := display.Count(v.tooSlow, "run") + v.ofProgram
 		clauses = append(clauses, runs+" ended early at a slow call, a large snapshot or the end of the clock")
 	}
 	return clauses
