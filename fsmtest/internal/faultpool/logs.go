@@ -26,8 +26,8 @@ func (p *Pool) Offer(log *Log) {
 	isNew := !p.hasLogs
 	p.hasLogs = true
 	for goal := range log.Goals {
-		if _, ok := p.listed[goal]; !ok {
-			p.listed[goal] = false
+		if _, ok := p.isListed[goal]; !ok {
+			p.isListed[goal] = false
 			isNew = true
 		}
 	}
@@ -51,7 +51,7 @@ func (p *Pool) NextLog() *Log {
 
 	log := slices.MaxFunc(p.waiting, func(a, b *Log) int { return p.unlisted(a) - p.unlisted(b) })
 	for goal := range log.Goals {
-		p.listed[goal] = true
+		p.isListed[goal] = true
 	}
 	p.waiting = slices.DeleteFunc(p.waiting, func(other *Log) bool { return p.unlisted(other) == 0 })
 	return log
@@ -59,7 +59,7 @@ func (p *Pool) NextLog() *Log {
 
 func (p *Pool) unlisted(log *Log) (n int) {
 	for goal := range log.Goals {
-		if !p.listed[goal] {
+		if !p.isListed[goal] {
 			n++
 		}
 	}

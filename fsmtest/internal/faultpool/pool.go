@@ -17,41 +17,41 @@ import (
 const (
 	// sampleSize limits the points that a group keeps.
 	sampleSize = 8
-	// triesPerPoint is about the number of endings that vary gives.
-	triesPerPoint = 4
+	// endingsPerPoint is about the number of endings that vary gives.
+	endingsPerPoint = 4
 	// maxCutTries limits the tries of a group of cuts, so that a long search returns their time to the other faults.
 	maxCutTries = 16
 	// exactOrdinals is the last ordinal with a group of its own. Later changes are mostly those of a loop.
 	exactOrdinals = 16
 )
 
-// turn is a sort of fault: a check.Call for a kill, or one of these.
-type turn string
+// faultType is a sort of fault: a check.Call for a kill, or one of these.
+type faultType string
 
 const (
-	secondKill   turn = "second kill"
-	failingWrite turn = "failing write"
+	secondKill   faultType = "second kill"
+	failingWrite faultType = "failing write"
 	// cuttingKill and shortWrite end a write at a page's end.
-	cuttingKill turn = "cutting kill"
-	shortWrite  turn = "short write"
+	cuttingKill faultType = "cutting kill"
+	shortWrite  faultType = "short write"
 )
 
 // rotation has the order of the turns. Most groups are those of a store that opens or closes, so that entries would
 // get few kills without it.
-var rotation = func() []turn {
-	const apply, install = turn(check.InApply), turn(check.InInstall)
-	return []turn{
-		apply, install, apply, turn(check.InStart), apply, failingWrite, turn(check.InSnapshot),
-		apply, install, apply, turn(check.InRestart), apply, install, secondKill,
+var rotation = func() []faultType {
+	const apply, install = faultType(check.InApply), faultType(check.InInstall)
+	return []faultType{
+		apply, install, apply, faultType(check.InStart), apply, failingWrite, faultType(check.InSnapshot),
+		apply, install, apply, faultType(check.InRestart), apply, install, secondKill,
 	}
 }()
 
 // family has the changes of one sort in calls of one sort.
 type family struct {
-	turn turn
-	in   check.Call
-	kind string
-	verb sandbox.Verb
+	faultType faultType
+	in        check.Call
+	kind      string
+	verb      sandbox.Verb
 }
 
 type groupKey struct {
@@ -65,8 +65,8 @@ type group struct {
 	// sample is a random one of the points, which seen counts. The PageEnd of each is the last of its write.
 	sample      []Trial
 	seen, tries int
-	// lot orders the groups that are otherwise equal, and selects the first ending.
-	lot int
+	// tieBreak orders the groups that are otherwise equal, and selects the first ending.
+	tieBreak int
 	// random is the group's own, so that a stray change by a store's goroutine does not alter the others' trials.
 	random *rand.Rand
 }
@@ -79,29 +79,29 @@ type Pool struct {
 	hasLogs bool
 	waiting []*Log
 	newest  *Log
-	// listed has all offered goals. It is true for those of a log that NextLog has returned.
-	listed map[int]bool
+	// isListed has all offered goals. It is true for those of a log that NextLog has returned.
+	isListed map[int]bool
 
 	groups []*group
 	byKey  map[groupKey]*group
 	tries  map[family]int
 	// turns has the next one of Next first, and cutTurns that of NextCut.
-	turns, cutTurns []turn
+	turns, cutTurns []faultType
 	// changesFiles is set once any call has had a change, and storesState once one other than a start has.
 	changesFiles, storesState bool
 }
 
 // New returns an empty pool.
 func New(seed uint64) *Pool {
-	return &Pool{seed: seed, listed: map[int]bool{}, byKey: map[groupKey]*group{},
-		tries: map[family]int{}, turns: slices.Clone(rotation), cutTurns: []turn{cuttingKill, shortWrite}}
+	return &Pool{seed: seed, isListed: map[int]bool{}, byKey: map[groupKey]*group{},
+		tries: map[family]int{}, turns: slices.Clone(rotation), cutTurns: []faultType{cuttingKill, shortWrite}}
 }
 
 // Prefer gives the next turns to the faults that are like f.
 func (p *Pool) Prefer(f check.Fault) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.turns = append(slices.Repeat([]turn{turnOf(f)}, len(p.turns)), p.turns...)
+	p.turns = append(slices.Repeat([]faultType{typeOf(f)}, len(p.turns)), p.turns...)
 }
 
 // NoteStoredState says that the machine has data after a clean restart. It may write that only as it closes.
@@ -115,12 +115,12 @@ func (p *Pool) NoteStoredState() {
 func (p *Pool) EndFailingWrites() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	fails := func(t turn) bool { return t == failingWrite || t == shortWrite }
+	fails := func(t faultType) bool { return t == failingWrite || t == shortWrite }
 	p.turns = slices.DeleteFunc(p.turns, fails)
 	p.cutTurns = slices.DeleteFunc(p.cutTurns, fails)
 }
 
-func turnOf(f check.Fault) turn {
+func typeOf(f check.Fault) faultType {
 	switch {
 	case f.PageEnd > 0 && f.FailsWrite:
 		return shortWrite
@@ -131,7 +131,7 @@ func turnOf(f check.Fault) turn {
 	case f.Again != session.Point{}:
 		return secondKill
 	}
-	return turn(f.In)
+	return faultType(f.In)
 }
 
 // Add enters the changes of the call that t interrupts, and the end of that call.
@@ -192,8 +192,8 @@ func (p *Pool) AddRecovery(t Trial, points []session.Point) {
 }
 
 func (p *Pool) add(t Trial, at session.Point) {
-	key := groupKey{turn: turnOf(t.Fault), verb: at.Verb, ordinal: at.Nth}
-	if key.turn != secondKill {
+	key := groupKey{faultType: typeOf(t.Fault), verb: at.Verb, ordinal: at.Nth}
+	if key.faultType != secondKill {
 		key.in, key.kind = t.In, t.kind()
 	}
 	if at.Nth > exactOrdinals {
@@ -203,9 +203,9 @@ func (p *Pool) add(t Trial, at session.Point) {
 	g := p.byKey[key]
 	if g == nil {
 		random := rand.New(rand.NewPCG(p.seed, uint64(crc32.ChecksumIEEE(fmt.Append(nil, key)))))
-		g = &group{groupKey: key, random: random, lot: random.IntN(1 << 30)}
-		if key.turn == secondKill { // the repairs come first, and first kills have covered the entries after them
-			g.lot = key.ordinal
+		g = &group{groupKey: key, random: random, tieBreak: random.IntN(1 << 30)}
+		if key.faultType == secondKill { // the repairs come first, and first kills have covered the entries after them
+			g.tieBreak = key.ordinal
 		}
 		p.byKey[key] = g
 		p.groups = append(p.groups, g)
@@ -219,15 +219,15 @@ func (p *Pool) add(t Trial, at session.Point) {
 	}
 }
 
-// isOpen reports whether a further try of a group can show anything new.
-func (p *Pool) isOpen(g *group) bool {
-	limit := triesPerPoint * g.seen
+// isWorthTrying reports whether a further try of a group can show anything new.
+func (p *Pool) isWorthTrying(g *group) bool {
+	limit := endingsPerPoint * g.seen
 	switch {
 	case !p.storesState, g.in == check.InStart && g.ordinal <= exactOrdinals: // each log makes the same changes
-		limit = triesPerPoint
+		limit = endingsPerPoint
 	case g.in == check.InSnapshot && g.verb == "": // most snapshots change no file
-		limit = min(limit, 2*triesPerPoint)
-	case g.turn == cuttingKill, g.turn == shortWrite:
+		limit = min(limit, 2*endingsPerPoint)
+	case g.faultType == cuttingKill, g.faultType == shortWrite:
 		limit = min(limit, maxCutTries)
 	}
 	return p.changesFiles && g.tries < limit
@@ -237,7 +237,7 @@ func (p *Pool) isOpen(g *group) bool {
 func (p *Pool) HasWork() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	isDue := func(g *group) bool { return p.isOpen(g) && slices.Contains(p.turns, g.turn) }
+	isDue := func(g *group) bool { return p.isWorthTrying(g) && slices.Contains(p.turns, g.faultType) }
 	return len(p.waiting) > 0 || p.newest != nil && p.storesState || slices.ContainsFunc(p.groups, isDue)
 }
 
@@ -247,24 +247,24 @@ func (p *Pool) Next() (t Trial, ok bool) { return p.next(&p.turns) }
 // NextCut is like Next, for the trials of AddCuts. Next returns those only after Prefer.
 func (p *Pool) NextCut() (t Trial, ok bool) { return p.next(&p.cutTurns) }
 
-func (p *Pool) next(turns *[]turn) (t Trial, ok bool) {
+func (p *Pool) next(turns *[]faultType) (t Trial, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for range *turns {
 		now := (*turns)[0]
 		*turns = append((*turns)[1:], now)
-		open := slices.DeleteFunc(slices.Clone(p.groups), func(g *group) bool { return g.turn != now || !p.isOpen(g) })
+		open := slices.DeleteFunc(slices.Clone(p.groups), func(g *group) bool { return g.faultType != now || !p.isWorthTrying(g) })
 		if len(open) == 0 {
 			continue
 		}
 
 		// One rename matters as much as the many writes before it.
 		g := slices.MinFunc(open, func(a, b *group) int {
-			return cmp.Or(a.tries-b.tries, p.tries[a.family]-p.tries[b.family], a.lot-b.lot)
+			return cmp.Or(a.tries-b.tries, p.tries[a.family]-p.tries[b.family], a.tieBreak-b.tieBreak)
 		})
 		t = g.sample[g.random.IntN(len(g.sample))]
 		if now != secondKill { // its points belong to one way of recovering
-			t = g.vary(t)
+			t = g.complete(t)
 		}
 		g.tries++
 		p.tries[g.family]++
@@ -278,7 +278,7 @@ func (p *Pool) Coverage() (tried, all int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, g := range p.groups {
-		if p.changesFiles && g.turn == turn(g.in) {
+		if p.changesFiles && g.faultType == faultType(g.in) {
 			tried += min(1, g.tries)
 			all++
 		}

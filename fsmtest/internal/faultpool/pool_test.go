@@ -69,7 +69,7 @@ func TestTrialsFitTheirChecksAndRepeat(t *testing.T) {
 }
 
 func TestMachinesInMemoryCostLittle(t *testing.T) {
-	for inStart, want := range []int{0, 4 * triesPerPoint} {
+	for inStart, want := range []int{0, 4 * endingsPerPoint} {
 		p := poolOf(inStart, 0)
 		if got := len(take(p, 100)); got != want || p.HasWork() {
 			t.Errorf("%d writes at the start: got %d trials, want %d and no more work", inStart, got, want)

@@ -27,9 +27,9 @@ func (t Trial) kind() string {
 
 func (t Trial) mayFailWrite() bool { return t.In == check.InApply || t.In == check.InInstall }
 
-// vary completes the trial of a point in a group. The tries of a group alternate between two endings: one compares
+// complete completes the trial of a point in a group. The tries of a group alternate between two endings: one compares
 // at once, and the other goes on.
-func (g *group) vary(t Trial) Trial {
+func (g *group) complete(t Trial) Trial {
 	// bbolt does not survive a torn first write, which no user can change.
 	mayTear := t.At.Verb == sandbox.Write && !t.FailsWrite && t.In != check.InStart
 	if t.PageEnd > 0 {
@@ -44,7 +44,7 @@ func (g *group) vary(t Trial) Trial {
 		t.Script.Cut = 1 + g.random.IntN(before)
 	}
 
-	goesOn := (g.tries+g.lot)%2 == 1
+	goesOn := (g.tries+g.tieBreak)%2 == 1
 	further := 0
 	switch {
 	case t.Script.UpTo(t.Script.Late).Commands() == 0, goesOn && g.tries%4 >= 2:
@@ -55,7 +55,7 @@ func (g *group) vary(t Trial) Trial {
 	t.RestartsLater = goesOn && (further == fewEntries || g.random.IntN(3) == 0) // a restart may repair too
 
 	// Only a start reads the part that a short write has stored.
-	t.RestartsLater = t.RestartsLater || g.turn == shortWrite
+	t.RestartsLater = t.RestartsLater || g.faultType == shortWrite
 	t.Script = t.Script.UpTo(min(t.Script.Late+further, len(t.Script.Entries)))
 	return t
 }

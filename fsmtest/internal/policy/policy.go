@@ -20,8 +20,8 @@ const (
 	Violation
 )
 
-// Counts is the result for an observation that goes on to be judged as a Failure.
-const Counts = Violation
+// JudgeAsFailure is the result for an observation that goes on to be judged as a Failure.
+const JudgeAsFailure = Violation
 
 func (s Severity) String() string {
 	return [...]string{"nothing", "warning", "undecided", "deferred", "violation"}[s]

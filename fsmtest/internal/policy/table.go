@@ -4,7 +4,7 @@ package policy
 var table = map[Subject][]rule{
 	Memory: {
 		// A machine may note a fault, even in its database. It may also repeat a failed write as late as in Close.
-		{when: facts{AfterFault}, unless: facts{Stored, Provisional, Resident}, then: None},
+		{when: facts{AfterFault}, unless: facts{InDatabase, Provisional, InBuntDB}, then: None},
 		{when: facts{AfterKill}, then: Warning},
 		{when: facts{AfterFailedWrite, RestartsLater}, then: Violation},
 		{when: facts{AfterFailedWrite}, then: None},
@@ -12,28 +12,28 @@ var table = map[Subject][]rule{
 		// Indexes go on rising after a backup, so a machine may keep its last. A row or a text may hold stale data too.
 		{when: facts{NeedsRaftRestore, Scalar, LaterPosition}, then: None},
 		{when: facts{NeedsRaftRestore, LaterPosition}, then: Warning},
-		{when: facts{VariesInit}, unless: facts{Stored}, then: None},
+		{when: facts{VariesInit}, unless: facts{InDatabase}, then: None},
 		{when: facts{VariesInit, DiffersWhenNew}, then: None}, // such as a row with the time of the start
 		{when: facts{IgnoresMemory}, then: None},
 		{when: facts{VariesZone, SameInstant}, then: None}, // storing the time is the right thing to do
 		{when: facts{Provisional}, then: Warning},
-		{when: facts{OnlySavedCounts, Stored}, then: Violation},
-		{when: facts{OnlySavedCounts, Resident, Saved}, then: Violation},
-		{when: facts{OnlySavedCounts, Saved}, then: Deferred},
+		{when: facts{OnlySavedCounts, InDatabase}, then: Violation},
+		{when: facts{OnlySavedCounts, InBuntDB, HeldBySnapshots}, then: Violation},
+		{when: facts{OnlySavedCounts, HeldBySnapshots}, then: Deferred},
 		{when: facts{OnlySavedCounts}, then: Warning},
-		{when: facts{MemoryWarns}, unless: facts{Stored}, then: Warning},
+		{when: facts{MemoryWarns}, unless: facts{InDatabase}, then: Warning},
 
 		// After a module's search, the judge only adds. The last snapshots show the fields that they hold, except where
 		// Restore itself loses a part of one.
-		{when: facts{AfterModule, TestsRestore, Stored}, then: Violation},
-		{when: facts{AfterModule, TestsRestore, Resident, Saved}, then: Violation},
-		{when: facts{AfterModule, TestsRestore, Saved}, then: Deferred},
+		{when: facts{AfterModule, TestsRestore, InDatabase}, then: Violation},
+		{when: facts{AfterModule, TestsRestore, InBuntDB, HeldBySnapshots}, then: Violation},
+		{when: facts{AfterModule, TestsRestore, HeldBySnapshots}, then: Deferred},
 		{when: facts{AfterModule}, then: Warning},
 
 		// Most differences in memory are caches and statistics, but most real losses show only there too. So the
 		// search goes on to look for a consequence, and without one the owner decides.
-		{when: facts{Stored}, then: Violation},
-		{when: facts{Resident}, then: Violation},
+		{when: facts{InDatabase}, then: Violation},
+		{when: facts{InBuntDB}, then: Violation},
 		{then: Deferred},
 	},
 
@@ -49,7 +49,7 @@ var table = map[Subject][]rule{
 		// A metric grows if Restore stores entries by the code that counts them. That errs towards an undecided search
 		// for a sum that Restore does not reset.
 		{when: facts{IntoUsed, AtCut, Grew}, then: Undecided},
-		{when: facts{IntoUsed, AtCut, Saved}, then: Violation},
+		{when: facts{IntoUsed, AtCut, HeldBySnapshots}, then: Violation},
 		{when: facts{IntoUsed, AtCut}, then: Undecided},
 		{then: Warning},
 	},
@@ -70,7 +70,7 @@ var table = map[Subject][]rule{
 	},
 
 	Failure: {
-		{when: facts{Allowed}, then: None},
+		{when: facts{AllowedByRaft}, then: None},
 		{when: facts{VariesInit}, unless: facts{OnlyOtherSeedFails}, then: Warning}, // TestMain may generate a key
 
 		{when: facts{UnsetField}, unless: facts{PanicAtNewEntry}, then: Warning},
@@ -88,11 +88,11 @@ var table = map[Subject][]rule{
 		{when: facts{PanicAtNewEntry}, then: Warning},
 
 		// Generated entries may have broken a rule that the server keeps, and on which a loop or Snapshot relies.
-		{when: facts{MayBeInvalid, Hung}, unless: facts{AfterDrops}, then: Warning},
-		{when: facts{MayBeInvalid, InSaving}, unless: facts{Returned, Hung}, then: Warning},
+		{when: facts{MayBeInvalid, Hung}, unless: facts{AfterDroppedSnapshots}, then: Warning},
+		{when: facts{MayBeInvalid, InSnapshotOrPersist}, unless: facts{Returned, Hung}, then: Warning},
 
 		// The server may always send other keys or types in a payload than were guessed.
-		{when: facts{InSaving, Returned, GuessedPayload}, then: Warning},
+		{when: facts{InSnapshotOrPersist, Returned, GuessedPayload}, then: Warning},
 		{when: facts{InRestore, Returned, GuessedPayload}, then: Warning},
 		{when: facts{InRestore, GuessedPayload}, unless: facts{FailOnPanics}, then: Warning},
 
@@ -103,21 +103,21 @@ var table = map[Subject][]rule{
 
 	NoResponse: {
 		// An entry out of its place may be invalid, but no snapshot is.
-		{when: facts{Crashed, AtKnownEntry}, then: Counts},
-		{when: facts{Crashed, InSaving}, then: Counts},
-		{when: facts{Crashed, InRestore}, then: Counts},
-		{when: facts{Crashed, InRelease}, then: Counts},
-		{when: facts{Crashed, DuringPersist}, then: Counts},
+		{when: facts{Crashed, AtKnownEntry}, then: JudgeAsFailure},
+		{when: facts{Crashed, InSnapshotOrPersist}, then: JudgeAsFailure},
+		{when: facts{Crashed, InRestore}, then: JudgeAsFailure},
+		{when: facts{Crashed, InRelease}, then: JudgeAsFailure},
+		{when: facts{Crashed, DuringPersist}, then: JudgeAsFailure},
 		{unless: facts{Hung}, then: Undecided},
 
 		// A call may wait for the server, which does not run. So a hang counts only if its cause is in the machine.
-		{unless: facts{InMethod}, then: Undecided},
+		{unless: facts{InRaftCall}, then: Undecided},
 		{when: facts{AfterGetters}, then: Undecided}, // one may have panicked under a lock
-		{when: facts{Deadlock}, then: Counts},
+		{when: facts{Deadlock}, then: JudgeAsFailure},
 		{when: facts{InRelease}, then: Undecided},
-		{when: facts{AfterDrops, OnChannel, DuringPersist}, then: Undecided}, // a Persist that fails may tell the server
-		{when: facts{AfterDrops, Blocked}, then: Counts},
-		{when: facts{MayBeInvalid}, unless: facts{OnChannel}, then: Counts},
+		{when: facts{AfterDroppedSnapshots, OnChannel, DuringPersist}, then: Undecided}, // a Persist that fails may tell the server
+		{when: facts{AfterDroppedSnapshots, Blocked}, then: JudgeAsFailure},
+		{when: facts{MayBeInvalid}, unless: facts{OnChannel}, then: JudgeAsFailure},
 		{then: Undecided},
 	},
 
@@ -125,7 +125,7 @@ var table = map[Subject][]rule{
 	// revision never falls. Only the latter has found a defect.
 	PropertyWrites: {
 		{when: facts{WritesAreDiscarded}, then: None},
-		{unless: facts{Repeatable}, then: None},
+		{unless: facts{FailsOnlyAfterEntry}, then: None},
 		{when: facts{WritesState}, unless: facts{LeavesValues}, then: None},
 		{when: facts{WritesState}, then: Undecided},
 		{when: facts{WritesUnseen}, then: Undecided},
@@ -143,7 +143,7 @@ var table = map[Subject][]rule{
 	// A goroutine of a correct server can cause a difference in memory, and the time of a file one in the bytes of a
 	// snapshot. Anything else may be a rare defect.
 	Unconfirmed: {
-		{when: facts{IsViolation, Visible}, then: Undecided},
+		{when: facts{IsViolation, ShowsInOutput}, then: Undecided},
 		{when: facts{IsViolation, Frequent}, then: Undecided},
 		{then: None},
 	},
@@ -160,7 +160,7 @@ var table = map[Subject][]rule{
 		{when: facts{NilDereference}, then: Undecided}, // a client may never have been created
 		{when: facts{Crashed}, then: Undecided},        // no value tells why
 		{when: facts{OnChannel}, then: Undecided},      // its reader may never have started
-		{when: facts{WorksOtherwise}, then: Counts},
+		{when: facts{WorksOtherwise}, then: JudgeAsFailure},
 		{then: Undecided},
 	},
 

@@ -17,21 +17,21 @@ type Progress struct {
 	HasMixed bool
 	// HasTooFewKinds is set while the search would be undecided for a lack of kinds of command.
 	HasTooFewKinds bool
-	// TableTime is the time that all jobs have taken to confirm and shrink the rows of the table of fields.
-	TableTime time.Duration
+	// FieldDiffTime is the time that all jobs have taken to confirm and shrink the rows of the table of fields.
+	FieldDiffTime time.Duration
 }
 
-// IsLate reports whether the time for the jobs of a source is over. Faults have HasTimeForFaults instead.
-func (s *Schedule) IsLate(now time.Time, source Source, p Progress) bool {
+// IsPastDeadline reports whether the time for the jobs of a source is over. Faults have HasTimeForFaults instead.
+func (s *Schedule) IsPastDeadline(now time.Time, source Source, p Progress) bool {
 	switch ended := p.Judged + p.Lost; {
 	case s.Duration == 0, ended == 0, source == Faults:
 		return false
 	case source == Given && ended == s.endedBeforeRecording: // so far, only stale and generated logs have ended
 		return false
-	case source == Generated && float64(s.timeOf(now, Generated)) < leastGenerated*float64(s.Duration):
+	case source == Generated && float64(s.timeOf(now, Generated)) < minGeneratedShare*float64(s.Duration):
 		return false
 	}
-	return now.Sub(s.Began) > s.deadline(now, source, p)+s.refund(now, source, p)
+	return now.Sub(s.Began) > s.deadline(now, source, p)+s.extension(now, source, p)
 }
 
 // deadline returns how long after Began a source may run, before its refund.
@@ -51,10 +51,10 @@ func (s *Schedule) deadline(now time.Time, source Source, p Progress) time.Durat
 	return s.Duration
 }
 
-// refund returns the time that other work has taken, and that a source gets back.
-func (s *Schedule) refund(now time.Time, source Source, p Progress) time.Duration {
+// extension returns the time that other work has taken, and that a source gets back.
+func (s *Schedule) extension(now time.Time, source Source, p Progress) time.Duration {
 	// Once the table is pasted, the same search must not get much further than this one.
-	refund := min(s.perJob(p.TableTime), s.Duration)
+	refund := min(s.perJob(p.FieldDiffTime), s.Duration)
 
 	// On a large machine, large states would take the whole second half.
 	if source == Generated {

@@ -51,8 +51,8 @@ func TestDeadlines(t *testing.T) {
 		"a given log after faults": {source: Given, used: map[Source]int{Faults: 15}, want: 75},
 		"a mix that a pass needs": {source: Mixed, used: map[Source]int{Faults: 15},
 			progress: Progress{HasTooFewKinds: true}, want: 75},
-		"a mix after a table":      {source: Mixed, progress: Progress{TableTime: 25 * time.Second}, want: 85},
-		"a mix after a long table": {source: Mixed, progress: Progress{TableTime: time.Hour}, want: 120},
+		"a mix after a table":      {source: Mixed, progress: Progress{FieldDiffTime: 25 * time.Second}, want: 85},
+		"a mix after a long table": {source: Mixed, progress: Progress{FieldDiffTime: time.Hour}, want: 120},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := Schedule{Limits: c.limits, Began: start}
@@ -74,7 +74,7 @@ func TestDeadlines(t *testing.T) {
 			}
 
 			got := 0
-			for got < never && !s.IsLate(at(got+1), c.source, p) {
+			for got < never && !s.IsPastDeadline(at(got+1), c.source, p) {
 				got++
 			}
 			if got != c.want {

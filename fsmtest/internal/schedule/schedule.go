@@ -86,8 +86,8 @@ func (s *Schedule) End(now time.Time, source Source) { s.accounts[source].addRun
 // AddSteps corrects the steps of a job that has begun. n may be negative.
 func (s *Schedule) AddSteps(source Source, n int) { s.accounts[source].steps += uint64(n) }
 
-// Begun counts the jobs that some sources have begun.
-func (s *Schedule) Begun(sources ...Source) (n int) {
+// JobsBegun counts the jobs that some sources have begun.
+func (s *Schedule) JobsBegun(sources ...Source) (n int) {
 	for _, source := range sources {
 		n += s.accounts[source].jobs
 	}

@@ -9,12 +9,12 @@ import (
 const (
 	// firstMixes is the number of mixes that have the share of the given logs, unless both take a third of the search.
 	firstMixes = 24
-	// leastGenerated is the share of the budget that walks and their logs get, if need be on top of it.
-	leastGenerated = 0.5
+	// minGeneratedShare is the share of the budget that walks and their logs get, if need be on top of it.
+	minGeneratedShare = 0.5
 	// mixShare is about the share of mixes in a search with walks.
 	mixShare = 0.1
-	// lostEvidence is the number of lost logs from which on a search may be hopeless.
-	lostEvidence = 12
+	// minLostToGiveUp is the number of lost logs from which on a search may be hopeless.
+	minLostToGiveUp = 12
 )
 
 // State is what Next needs to know of a search.
@@ -24,10 +24,10 @@ type State struct {
 	Ready map[Source]bool
 	// AwaitsRecording is set if further given logs will come.
 	AwaitsRecording bool
-	// HasUrgent is set if a walk has found a likely violation.
-	HasUrgent bool
-	// HasDebts is set if walks have reached code that has not met every check.
-	HasDebts bool
+	// HasLikelyViolation is set if a walk has found a likely violation.
+	HasLikelyViolation bool
+	// HasUncheckedCode is set if walks have reached code that has not met every check.
+	HasUncheckedCode bool
 	// NeedsKinds is set if the search would be undecided for a lack of kinds, though walks have found more.
 	NeedsKinds bool
 }
@@ -36,14 +36,14 @@ type State struct {
 func (s *Schedule) Next(now time.Time, st State) (source Source, ok bool) {
 	alternates := s.AfterModule && !s.IsReplay
 	recorded := Mixed
-	if st.Ready[Given] && (!alternates || s.Begun(Given, Mixed)%2 == 0) {
+	if st.Ready[Given] && (!alternates || s.JobsBegun(Given, Mixed)%2 == 0) {
 		recorded = Given
 	}
 
 	// If most logs are lost, the search is undecided however long it goes on.
-	isHopeless := recorded != Given && st.Lost >= lostEvidence && st.Lost > st.Judged
+	isHopeless := recorded != Given && st.Lost >= minLostToGiveUp && st.Lost > st.Judged
 	switch {
-	case st.HasUrgent:
+	case st.HasLikelyViolation:
 		return Generated, true
 	case isHopeless:
 		return 0, false
@@ -68,12 +68,12 @@ func (s *Schedule) Next(now time.Time, st State) (source Source, ok bool) {
 // hasBudget reports whether a given, mixed or generated log may begin.
 func (s *Schedule) hasBudget(now time.Time, source Source, st State) bool {
 	switch {
-	case s.IsLate(now, source, st.Progress):
+	case s.IsPastDeadline(now, source, st.Progress):
 		return false
 	case s.Steps == 0, s.spentSteps() < s.Steps:
 		return true
 	case source == Generated:
-		return s.shareOf(now, Generated) < leastGenerated || st.NeedsKinds
+		return s.shareOf(now, Generated) < minGeneratedShare || st.NeedsKinds
 	}
 
 	// Walks take no steps from the given logs, or from the least share of mixes.
@@ -85,14 +85,14 @@ func (s *Schedule) hasBudget(now time.Time, source Source, st State) bool {
 func (s *Schedule) isTurnOfWalks(now time.Time, rival Source, st State) bool {
 	generated, mixed := s.shareOf(now, Generated), s.shareOf(now, Mixed)
 	recorded := s.shareOf(now, Given) + mixed
-	mixes := s.Begun(Mixed)
+	mixes := s.JobsBegun(Mixed)
 
 	switch {
-	case s.Begun(Given, Mixed) < check.FirstLogs && (rival == Given || mixes == 0):
+	case s.JobsBegun(Given, Mixed) < check.FirstLogs && (rival == Given || mixes == 0):
 		return false
 	case rival == Given:
 		return generated < min(recorded/2, 1)
-	case mixes > 0 && st.HasDebts && (s.Steps == 0 || generated < 2.0/3):
+	case mixes > 0 && st.HasUncheckedCode && (s.Steps == 0 || generated < 2.0/3):
 		return true // a mix mostly reaches old code
 	case mixes < firstMixes && recorded < 1.0/3 && (s.Steps > 0 || mixed < mixShare):
 		return generated < recorded/2
@@ -104,6 +104,6 @@ func (s *Schedule) isTurnOfWalks(now time.Time, rival Source, st State) bool {
 func (s *Schedule) isTimeToGrow(now time.Time, st State) bool {
 	const enoughLogs = 200
 	hasBegunAllGiven := !st.Ready[Given] && !st.AwaitsRecording
-	isHalfOver := s.Spent(now) >= 0.5 || s.Begun(Given, Mixed, Generated) > enoughLogs
+	isHalfOver := s.Spent(now) >= 0.5 || s.JobsBegun(Given, Mixed, Generated) > enoughLogs
 	return (s.AfterModule || hasBegunAllGiven) && isHalfOver
 }

@@ -45,7 +45,7 @@ func (f fakeSearch) turns() string {
 		now = now.Add(f.jobTime)
 		s.End(now, source)
 
-		st.HasUrgent = false
+		st.HasLikelyViolation = false
 		if f.losesLogs {
 			st.Lost++
 		} else {
@@ -73,12 +73,12 @@ func TestTurns(t *testing.T) {
 		"large states wait for a recording": {want: "mmm", search: fakeSearch{limits: Limits{Steps: 30},
 			state: State{AwaitsRecording: true}, jobs: map[Source]int{Mixed: endless, Grown: 1}}},
 		"a likely violation comes first": {want: "wg", search: fakeSearch{limits: Limits{Steps: 20},
-			state: State{HasUrgent: true}, jobs: map[Source]int{Given: 1}}},
+			state: State{HasLikelyViolation: true}, jobs: map[Source]int{Given: 1}}},
 		"suspects come after the budget": {want: "mmss", search: fakeSearch{limits: Limits{Steps: 20},
 			jobs: map[Source]int{Mixed: endless, Suspects: 2}}},
 		"so do the kinds that a pass needs": {want: "wwww", search: fakeSearch{limits: Limits{Steps: 10},
 			state: State{NeedsKinds: true}, jobs: map[Source]int{Generated: 4}}},
-		"a hopeless search ends": {want: strings.Repeat("m", lostEvidence), search: fakeSearch{losesLogs: true,
+		"a hopeless search ends": {want: strings.Repeat("m", minLostToGiveUp), search: fakeSearch{losesLogs: true,
 			jobs: map[Source]int{Mixed: endless, Suspects: 1}}},
 		"but not before its given logs": {want: strings.Repeat("g", 20), search: fakeSearch{losesLogs: true,
 			jobs: map[Source]int{Given: 20, Mixed: endless}}},

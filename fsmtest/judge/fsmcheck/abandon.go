@@ -47,8 +47,8 @@ func (rn *runner) isAbandoned() bool { return rn.abandoned != nil }
 // abandon ends the current log, unless a is nil. The first reason counts.
 func (rn *runner) abandon(a *abandonment) { rn.abandoned = cmp.Or(rn.abandoned, a) }
 
-// resume keeps the log after a run that it does not need. It reports whether that run had abandoned it.
-func (rn *runner) resume() bool {
+// clearAbandoned keeps the log after a run that it does not need. It reports whether that run had abandoned it.
+func (rn *runner) clearAbandoned() bool {
 	if rn.abandoned == nil || rn.abandoned.is(mustRepeat, outOfTime, fatal) {
 		return false
 	}
@@ -57,12 +57,12 @@ func (rn *runner) resume() bool {
 }
 
 // abandonmentFor returns the reason for which a failure ends the log, or nil if a check can judge it. f may be nil.
-func (rn *runner) abandonmentFor(run *result, f *session.Failure) *abandonment {
+func (rn *runner) abandonmentFor(run *runResult, f *session.Failure) *abandonment {
 	switch {
 	case f.Is(session.HostError):
 		return &abandonment{kind: fatal, err: f.Err}
 	case f.Is(session.Crash, session.OutOfMemory) && f.SharedProcess:
-		return &abandonment{kind: sharedProcessCrashed, reason: endText(f)}
+		return &abandonment{kind: sharedProcessCrashed, reason: noResponseText(f)}
 	case run.hasFault(): // blameFault decides
 		return nil
 	case f.Is(session.Unreadable):
@@ -77,10 +77,10 @@ func (rn *runner) abandonmentFor(run *result, f *session.Failure) *abandonment {
 		return nil
 	}
 
-	if policy.Classify(policy.Observation{Subject: policy.NoResponse, Facts: rn.failureFacts(run, f)}) == policy.Counts {
+	if policy.Classify(policy.Observation{Subject: policy.NoResponse, Facts: rn.failureFacts(run, f)}) == policy.JudgeAsFailure {
 		return nil
 	}
-	a := &abandonment{reason: endText(f) + deniedClause(run.DeniedEver)}
+	a := &abandonment{reason: noResponseText(f) + deniedClause(run.DeniedEver)}
 	if op, _ := run.ops[run.Done].(session.Apply); len(f.Entries) > 0 && len(op.Entries) <= 1 { // a batch does not tell
 		a.entry = &f.Entries[0]
 	}
@@ -88,10 +88,10 @@ func (rn *runner) abandonmentFor(run *result, f *session.Failure) *abandonment {
 }
 
 // failureFacts describes a failure in a run for the policy.
-func (rn *runner) failureFacts(run *result, f *session.Failure) policy.Facts {
+func (rn *runner) failureFacts(run *runResult, f *session.Failure) policy.Facts {
 	isBeforeCommands := count[session.RefusableSnapshot](run.ops[run.Done:]) > 0
 	return policy.Facts{
-		policy.Allowed:           f.Is(session.NotApplicable),
+		policy.AllowedByRaft:     f.Is(session.NotApplicable),
 		policy.Returned:          f.HasReturned(),
 		policy.Crashed:           f.Is(session.Crash),
 		policy.Hung:              f.Is(session.Hang),
@@ -103,40 +103,40 @@ func (rn *runner) failureFacts(run *result, f *session.Failure) policy.Facts {
 		policy.AssertsOwnStore:   rn.program.OwnStore(f.Op) != "" && f.Is(session.Error, session.Panic, session.Crash),
 		policy.UnsetField:        rn.program.UnsetField(&f.Response) != "",
 
-		policy.InMethod:      f.Phase() != 0 || f.Op == protocol.Release,
-		policy.InSaving:      f.Op == protocol.Snapshot || f.Op == protocol.Persist,
-		policy.InRestore:     f.Op == protocol.Restore,
-		policy.InRelease:     f.Op == protocol.Release,
-		policy.DuringPersist: f.DuringPersist,
-		policy.AtKnownEntry:  f.Phase() == session.InApply && rn.acceptsEntries,
+		policy.InRaftCall:          f.Phase() != 0 || f.Op == protocol.Release,
+		policy.InSnapshotOrPersist: f.Op == protocol.Snapshot || f.Op == protocol.Persist,
+		policy.InRestore:           f.Op == protocol.Restore,
+		policy.InRelease:           f.Op == protocol.Release,
+		policy.DuringPersist:       f.DuringPersist,
+		policy.AtKnownEntry:        f.Phase() == session.InApply && rn.entriesKnownGood,
 
-		policy.AfterDrops:   run.dropsSnapshots(),
-		policy.AfterGetters: count[session.Getters](run.ops) > 0,
-		policy.MayBeInvalid: run.mayBeInvalid && !isBeforeCommands,
+		policy.AfterDroppedSnapshots: run.dropsSnapshots(),
+		policy.AfterGetters:          count[session.Getters](run.ops) > 0,
+		policy.MayBeInvalid:          run.mayBeInvalid && !isBeforeCommands,
 	}
 }
 
-// waiting says how soon a blocked call counts as hung.
-type waiting int
+// hangPolicy says how soon a blocked call counts as hung.
+type hangPolicy int
 
 const (
 	// untilCertain gives up early on a call that no goroutine can wake.
-	untilCertain waiting = iota
+	untilCertain hangPolicy = iota
 	// untilBlocked gives up on any blocked call. It is for repeating a known hang.
 	untilBlocked
 	// untilLimit always waits for the whole time.
 	untilLimit
 )
 
-func (how waiting) limit() process.Limit {
+func (how hangPolicy) limit() process.Limit {
 	return process.Limit{Time: callLimit, Suffices: func(b *protocol.Blocked) bool {
 		return how == untilBlocked || how == untilCertain && b.IsCertain
 	}}
 }
 
-func (rn *runner) whileWaiting(how waiting, f func()) {
-	before := rn.waiting
-	rn.waiting = how
+func (rn *runner) withHangPolicy(how hangPolicy, f func()) {
+	before := rn.hangPolicy
+	rn.hangPolicy = how
 	f()
-	rn.waiting = before
+	rn.hangPolicy = before
 }

@@ -30,16 +30,16 @@ func AcceptsDeclared(directives *accept.Set, c accept.Check, d image.Difference)
 	})
 }
 
-// name returns the narrowest name by which a directive accepts f.
-func (f *finding) name() accept.Finding {
-	if isRow(f) {
+// acceptName returns the narrowest name by which a directive accepts f.
+func (f *finding) acceptName() accept.Finding {
+	if isFieldDiff(f) {
 		return accept.Finding{Check: f.check.Accept, Subject: f.field.name, Shapes: f.field.shape}
 	}
-	return f.plainName()
+	return f.shapelessAcceptName()
 }
 
-// plainName returns the name of f without shapes. That of a difference is its path.
-func (f *finding) plainName() accept.Finding {
+// shapelessAcceptName returns the name of f without shapes. That of a difference is its path.
+func (f *finding) shapelessAcceptName() accept.Finding {
 	switch failed := f.failure; {
 	case failed == nil && f.area == repliesArea:
 		return accept.In(f.check.Accept, accept.Replies)
@@ -63,7 +63,7 @@ func (f *finding) plainName() accept.Finding {
 
 // accepts reports whether a directive without shapes covers f or its cause. A comparison goes on after that.
 func (l *ledger) accepts(f *finding) bool {
-	name := f.plainName()
+	name := f.shapelessAcceptName()
 	isCause := func(c accept.Check) bool {
 		return l.options.Accepted.Accepts(accept.Finding{Check: c, Subject: name.Subject})
 	}
@@ -74,7 +74,7 @@ func (l *ledger) accepts(f *finding) bool {
 	} else if name.Check.NamesFailures() {
 		causes = []accept.Check{accept.Failure, accept.Restore, accept.Property}
 	}
-	if f.check == check.NewProcess && f.where == inSnapshot { // Restore may note which process has written it
+	if f.check == check.NewProcess && f.where == inRestoredState { // Restore may note which process has written it
 		causes = append(causes, accept.Restore)
 	}
 	if !isCause(name.Check) && !slices.ContainsFunc(causes, isCause) {
@@ -100,8 +100,8 @@ func (l *ledger) accepts(f *finding) bool {
 func (l *ledger) followsAccepted(f *finding) bool {
 	return slices.ContainsFunc(f.suspects, func(g *finding) bool {
 		isAcceptedIn := func(name string) bool { return l.accepted[g.keyIn(name)] }
-		isEarlier := g.where < f.where || f.failure != nil || f.check.Reapplies && f.where == inMemory
-		return isRowOfData(g) && !g.isAccepted && isEarlier &&
+		isEarlier := g.where < f.where || f.failure != nil || f.check.Reapplies && f.where == inMemoryAtCut
+		return isDataFieldDiff(g) && !g.isAccepted && isEarlier &&
 			slices.ContainsFunc(g.check.Explanations(), isAcceptedIn)
 	})
 }

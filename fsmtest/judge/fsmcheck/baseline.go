@@ -15,20 +15,20 @@ import (
 
 // baseline is what a runner has learned of the machine, apart from any finding.
 type baseline struct {
-	// facts describes the first machine, and empty is its state.
-	facts protocol.Machine
-	empty session.State
-	noise noise
-	// appliedLocal names the local fields that entries have changed in any run.
-	appliedLocal []string
+	// machine describes the first machine, and empty is its state.
+	machine    protocol.Machine
+	emptyState session.State
+	noise      noise
+	// localsChangedByApply names the local fields that entries have changed in any run.
+	localsChangedByApply []string
 	// survey sums up the machines so far. Its field Files is set once entries have changed a plain file.
 	survey image.Survey
 	// changesMemory is set once entries have changed memory or a database.
 	changesMemory bool
-	// refusal is the error of Snapshot in a new machine. It is nil until that is known, and zero for none.
-	refusal *session.Failure
-	// failsWhenEmpty is set if Snapshot has panicked, crashed or hung there.
-	failsWhenEmpty bool
+	// emptyStateError is the error of Snapshot in a new machine. It is nil until that is known, and zero for none.
+	emptyStateError *session.Failure
+	// emptySnapshotBreaks is set if Snapshot has panicked, crashed or hung there.
+	emptySnapshotBreaks bool
 	// bootstrap is session.Options.Bootstrap. acceptsIndexZero is set if it may have that index.
 	bootstrap        *entry
 	acceptsIndexZero bool
@@ -36,7 +36,7 @@ type baseline struct {
 	hasKeptState bool
 }
 
-func (b *baseline) hasProperties() bool { return len(b.facts.Invariants)+len(b.facts.AtRest) > 0 }
+func (b *baseline) hasProperties() bool { return len(b.machine.Invariants)+len(b.machine.AtRest) > 0 }
 
 // hasUnreadState reports whether the entries may have changed something that no image holds.
 func (b *baseline) hasUnreadState() bool {
@@ -51,7 +51,7 @@ func (b *baseline) savesMemory() bool {
 // hasData reports whether a state differs from that of a new machine in more than counters.
 func (b *baseline) hasData(state *image.Image) bool {
 	isData := func(d image.Difference) bool { return !b.noise.has(d) && !d.Scalar && !d.Provisional }
-	return slices.ContainsFunc(image.Distinct(b.empty.Image, state), isData)
+	return slices.ContainsFunc(image.Distinct(b.emptyState.Image, state), isData)
 }
 
 // noteState adds a state that was read.
@@ -62,8 +62,8 @@ func (b *baseline) noteState(state session.State) {
 	}
 
 	// Restore does not count, since it has to reset what a property remembers.
-	if state.OnlyApplied && b.empty.Image != nil {
-		b.appliedLocal = ordered.Add(b.appliedLocal, changedLocal(b.empty, state)...)
+	if state.OnlyApplied && b.emptyState.Image != nil {
+		b.localsChangedByApply = ordered.Add(b.localsChangedByApply, changedLocal(b.emptyState, state)...)
 	}
 }
 
@@ -85,8 +85,8 @@ func hasOwnClock(s *image.Survey) bool { return s.SQL || s.Store }
 // noise has the places in which machines differ before they get an entry, such as a port or the time of the start.
 type noise struct {
 	paths []string
-	// kinds has the collections whose keys differ, and the fields that differ in many elements.
-	kinds []string
+	// patterns has the collections whose keys differ, and the fields that differ in many elements.
+	patterns []string
 }
 
 // learn adds the places in which two images differ. A collection whose keys differ is added whole.
@@ -105,13 +105,13 @@ func (n *noise) learn(a, b *image.Image) {
 
 		// A full list may lack further places, such as the sixth shard.
 		if !d.IsData() && (hasOtherKeys || counts[d.Kind] == image.MaxOfKind) {
-			n.kinds = ordered.Add(n.kinds, d.Kind)
+			n.patterns = ordered.Add(n.patterns, d.Kind)
 		}
 	}
 }
 
 func (n *noise) has(d image.Difference) bool {
-	return slices.Contains(n.paths, d.Path) || slices.Contains(n.kinds, d.Kind)
+	return slices.Contains(n.paths, d.Path) || slices.Contains(n.patterns, d.Kind)
 }
 
 // idleTime is how long a new machine is left alone, to see what its goroutines change without an entry.
@@ -120,12 +120,12 @@ const idleTime = 60 * time.Millisecond
 // learnBaseline creates the first machines. It finds out what differs between two new ones, and whether they can share
 // a process.
 func (rn *runner) learnBaseline() error {
-	rn.facts = rn.execute(settings{}, session.Open{}).Machine
+	rn.machine = rn.execute(settings{}, session.Open{}).Machine
 	rn.host.Stop()
 
 	first := rn.play(script{}, check.Uninterrupted)
 	second := rn.play(script{}, check.Uninterrupted)
-	rn.empty = first.lastState()
+	rn.emptyState = first.lastState()
 	rn.inNewProcesses(func() {
 		rn.noise.learn(first.End, rn.play(script{}, check.Uninterrupted).End)
 		rn.noise.learn(first.End, rn.play(script{}, check.Settled(idleTime)).End)
@@ -140,7 +140,7 @@ func (rn *runner) learnBaseline() error {
 	} else if a != nil {
 		return cmp.Or(a.err, errors.New(a.reason))
 	}
-	rn.isolateUnlessNew(second)
+	rn.isolateIfUnlikeFirst(second)
 
 	// Real replicas start at other times, and with other random numbers.
 	for _, source := range sourcesOf(first.Sites[session.InConstructor]) {
@@ -148,28 +148,28 @@ func (rn *runner) learnBaseline() error {
 			how := session.Environment{Phase: session.InConstructor,
 				Variation: protocol.Variation{Source: source, Variant: variant}}
 			rn.noise.learn(first.End, rn.play(script{}, check.Uninterrupted.In(how)).End)
-			rn.resume() // a certificate may have expired at that time, or the like
+			rn.clearAbandoned() // a certificate may have expired at that time, or the like
 		}
 	}
 	rn.learnBootstrap()
 	return nil
 }
 
-// isolateUnlessNew gives each machine its own process unless the new machine of a run is like the first.
-func (rn *runner) isolateUnlessNew(run *result) {
+// isolateIfUnlikeFirst gives each machine its own process unless the new machine of a run is like the first.
+func (rn *runner) isolateIfUnlikeFirst(run *runResult) {
 	isForeign := func(d image.Difference) bool { return !rn.noise.has(d) }
-	if run.End != nil && slices.ContainsFunc(image.Distinct(rn.empty.Image, run.End), isForeign) {
+	if run.End != nil && slices.ContainsFunc(image.Distinct(rn.emptyState.Image, run.End), isForeign) {
 		rn.isolate("a second one does not start like the first")
 	}
 }
 
-// findsSharing looks, now and then, for state that earlier machines have left in the process. It would hide what a
+// isolateIfSharing looks, now and then, for state that earlier machines have left in the process. It would hide what a
 // snapshot loses. It reports whether it has therefore isolated the machines.
-func (rn *runner) findsSharing() bool {
-	if rn.isolated || rn.logs > check.FirstLogs && rn.logs%10 != 0 {
+func (rn *runner) isolateIfSharing() bool {
+	if rn.isolated || rn.logNumber > check.FirstLogs && rn.logNumber%10 != 0 {
 		return false
 	}
-	rn.isolateUnlessNew(rn.play(script{}, check.Uninterrupted))
+	rn.isolateIfUnlikeFirst(rn.play(script{}, check.Uninterrupted))
 	if rn.isolated || !rn.hasUnreadState() {
 		return rn.isolated
 	}
@@ -183,13 +183,13 @@ func (rn *runner) findsSharing() bool {
 }
 
 // noteChanges records whether the entries of a run have changed anything that the judge reads.
-func (rn *runner) noteChanges(run *result) {
+func (rn *runner) noteChanges(run *runResult) {
 	if !run.isComplete() {
 		return
 	}
 
 	for _, state := range []*image.Image{cmp.Or(run.Cut, run.End), run.End} {
-		for _, d := range withoutProvisional(image.Distinct(rn.empty.Image, state)) {
+		for _, d := range withoutProvisional(image.Distinct(rn.emptyState.Image, state)) {
 			// A machine in files may still count its entries in memory.
 			rn.changesMemory = rn.changesMemory || !rn.noise.has(d) && !d.Scalar
 			if !rn.noise.has(d) {
@@ -213,43 +213,43 @@ func (rn *runner) noteChanges(run *result) {
 
 // emptySnapshot takes a snapshot of a new machine, for comparison. A failure is no finding. After a hang or a crash, it
 // does not try again.
-func (rn *runner) emptySnapshot() *result {
-	if rn.failsWhenEmpty || rn.isAbandoned() {
-		return &result{}
+func (rn *runner) emptySnapshot() *runResult {
+	if rn.emptySnapshotBreaks || rn.isAbandoned() {
+		return &runResult{}
 	}
 	run := rn.execute(settings{}, session.Open{}, session.FinalSnapshot{})
-	if rn.resume() || run.failure != nil && !run.failure.HasReturned() {
-		rn.failsWhenEmpty = true
-		return &result{}
+	if rn.clearAbandoned() || run.failure != nil && !run.failure.HasReturned() {
+		rn.emptySnapshotBreaks = true
+		return &runResult{}
 	}
 	return run
 }
 
-// excuseEmptyState removes an error of Snapshot from a run if a new machine returns the same one. That says that there
+// ignoreEmptyStateError removes an error of Snapshot from a run if a new machine returns the same one. That says that there
 // is nothing to save, and raft tries again later.
-func (rn *runner) excuseEmptyState(run *result) *result {
-	if f := run.failure; f.Is(session.Error, session.Goexit) && f.Op == protocol.Snapshot && rn.isRefusalOfEmpty(f) {
-		run.failure, run.refusal = nil, f
+func (rn *runner) ignoreEmptyStateError(run *runResult) *runResult {
+	if f := run.failure; f.Is(session.Error, session.Goexit) && f.Op == protocol.Snapshot && rn.isEmptyStateError(f) {
+		run.failure, run.emptyStateError = nil, f
 		rn.ledger.caveat("Snapshot returned an error in some states, as it does in a new machine")
 	}
 	return run
 }
 
-// isRefusalOfEmpty reports whether a failure of Snapshot is the error that it returns in a new machine.
-func (rn *runner) isRefusalOfEmpty(f *session.Failure) bool {
+// isEmptyStateError reports whether a failure of Snapshot is the error that it returns in a new machine.
+func (rn *runner) isEmptyStateError(f *session.Failure) bool {
 	if rn.isAbandoned() {
 		return false
 	}
-	if rn.refusal == nil {
-		rn.refusal = cmp.Or(rn.emptySnapshot().failure, &session.Failure{})
+	if rn.emptyStateError == nil {
+		rn.emptyStateError = cmp.Or(rn.emptySnapshot().failure, &session.Failure{})
 	}
-	return f.Text == rn.refusal.Text && !f.Is(session.NilSnapshot)
+	return f.Text == rn.emptyStateError.Text && !f.Is(session.NilSnapshot)
 }
 
-// keepsState updates and returns hasKeptState. A server may set NoSnapshotRestoreOnStart only when it trusts its
+// learnKeptState updates and returns hasKeptState. A server may set NoSnapshotRestoreOnStart only when it trusts its
 // disk, and start empty otherwise. That errs towards a pass if it always does both, so the verdict says so.
-func (rn *runner) keepsState(s script) bool {
-	if rn.facts.HasFolder && rn.program.SkipsRestoreOnStart.At != "" && !rn.hasKeptState {
+func (rn *runner) learnKeptState(s script) bool {
+	if rn.machine.HasFolder && rn.program.SkipsRestoreOnStart.At != "" && !rn.hasKeptState {
 		rn.hasKeptState = rn.restartsWithData(s)
 	}
 	return rn.hasKeptState

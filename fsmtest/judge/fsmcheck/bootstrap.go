@@ -11,16 +11,16 @@ import (
 // learnBootstrap sets the configuration that such logs gain, unless the machine cannot use its made-up member. The
 // mixes then report that.
 func (rn *runner) learnBootstrap() {
-	if !rn.facts.TakesConfigurations() {
+	if !rn.machine.TakesConfigurations() {
 		return
 	}
 
 	e := fsmlog.Configuration(1)
 	accepts := func(index uint64) (ok bool) {
 		s := script{Entries: []entry{fsmlog.InPlaceOf(entry{Index: index, Term: 1, AppendedAt: rn.job.clock}, e)}}
-		rn.whileWaiting(untilBlocked, func() {
+		rn.withHangPolicy(untilBlocked, func() {
 			run := rn.play(s, check.Uninterrupted)
-			ok = !rn.resume() && run.failure == nil && run.Denied == ""
+			ok = !rn.clearAbandoned() && run.failure == nil && run.Denied == ""
 		})
 		return ok
 	}
@@ -42,7 +42,7 @@ func (j *judge) isArtifactOfIndexes(f *finding) bool {
 	}
 	defer func(was bool) {
 		j.job.avoidsIndexZero = was
-		j.resume()
+		j.clearAbandoned()
 	}(j.job.avoidsIndexZero)
 	j.job.avoidsIndexZero = !j.job.avoidsIndexZero
 
@@ -63,10 +63,10 @@ func (j *judge) isArtifactOfIndexes(f *finding) bool {
 }
 
 // shareBootstrap makes sure that both versions get the same log. They may treat the index 0 differently.
-func (p *pair) shareBootstrap() {
+func (p *versionPair) shareBootstrap() {
 	for _, v := range p.both() {
 		v.acceptsIndexZero = false
-		if v.facts.TakesConfigurations() && v.bootstrap == nil {
+		if v.machine.TakesConfigurations() && v.bootstrap == nil {
 			p.old.bootstrap, p.new.bootstrap = nil, nil
 		}
 	}

@@ -17,7 +17,7 @@ import (
 
 // compare returns the findings of a check: one for each area, and in memory for each shape. It compares the state at
 // the snapshot, the replies, the final state, and what snapshots restore, and ends after the first with a violation.
-func (j *judge) compare(ck *check.Check, s script, base, other *result) []*finding {
+func (j *judge) compare(ck *check.Check, s script, base, other *runResult) []*finding {
 	c := &comparison{judge: j, check: ck, script: s, base: base, other: other}
 	if ck.Plan != nil {
 		return c.blameFault(c.collect())
@@ -33,9 +33,9 @@ func (c *comparison) collect() []*finding {
 		c.addFailure(base.failure, nil)
 	case other == nil, !base.isComplete():
 	case other.failure.WaitsOnChannel() && other.dropsSnapshots() && c.waitsForServer():
-		c.abandon(&abandonment{reason: endText(other.failure)})
+		c.abandon(&abandonment{reason: noResponseText(other.failure)})
 	case other.failure != nil && (base.failure == nil || !other.isComplete()): // else no last snapshot works
-		c.suspectMemory()
+		c.addSuspectsAtCut()
 		c.addFailure(other.failure, nil)
 	case other.isComplete():
 		c.compareRuns()
@@ -67,7 +67,7 @@ type comparison struct {
 	*judge
 	check       *check.Check
 	script      script
-	base, other *result
+	base, other *runResult
 
 	found []*finding
 	// suspects has the rows among those, and the differences whose shapes are accepted.
@@ -78,12 +78,12 @@ type comparison struct {
 	cutDiffers bool
 	// roundTrips has the runs of isSaved.
 	roundTrips []roundTrip
-	// whenNew has the result of the runs of differsWhenNew, or is nil.
-	whenNew *noise
-	// unordered has the kinds for which isOrderOfPersist holds.
-	unordered []string
-	// moved is the run of isLaterPosition, or nil.
-	moved *result
+	// newMachineNoise has the result of the runs of differsWhenNew, or is nil.
+	newMachineNoise *noise
+	// orderedByPersist has the kinds for which isOrderOfPersist holds.
+	orderedByPersist []string
+	// shiftedRun is the run of isLaterPosition, or nil.
+	shiftedRun *runResult
 	// isDoubtful has the result of hasDoubtfulStart, or is nil.
 	isDoubtful *bool
 }
@@ -97,7 +97,7 @@ func (c *comparison) classify(subject policy.Subject, facts policy.Facts, costly
 	facts[policy.PersistMayLock] = c.program.PersistMayLock
 	facts[policy.CallsBarrier] = c.program.CallsBarrier.Counts()
 	facts[policy.CallsRestore] = c.program.CallsRestore.Counts()
-	facts[policy.TakesConfigurations] = c.facts.TakesConfigurations()
+	facts[policy.TakesConfigurations] = c.machine.TakesConfigurations()
 	for _, trait := range c.check.Traits {
 		facts[trait] = true
 	}
@@ -116,13 +116,13 @@ func (c *comparison) newFinding(area string) *finding {
 }
 
 // addFailure adds the finding for a failure. resaved is finding.resaved.
-func (c *comparison) addFailure(failed *session.Failure, resaved *result) {
+func (c *comparison) addFailure(failed *session.Failure, resaved *runResult) {
 	if c.check.Reports != nil && !c.check.Reports(failed) {
 		return
 	}
 	f := c.newFinding(failed.Method)
 	f.failure = failed
-	f.resaved = resaved
+	f.failedRestore = resaved
 	if failed.Is(session.Panic) {
 		f.area += " at " + failed.Response.Stack
 	}
@@ -132,11 +132,11 @@ func (c *comparison) addFailure(failed *session.Failure, resaved *result) {
 	facts[policy.AtConfiguration] = failed.IsAtEntry() && c.script.Entries[failed.At].IsConfiguration()
 	f.severity = c.classify(policy.Failure, facts, evidence{
 		policy.WorksOtherwise:     func() bool { return c.worksOnSomeData(c.script) },
-		policy.OnlyOtherSeedFails: func() bool { return resaved != nil && c.resaveOnce(c.base.Final).isComplete() },
+		policy.OnlyOtherSeedFails: func() bool { return resaved != nil && c.restoreAndSaveOnce(c.base.Final).isComplete() },
 		policy.AnyMembers:         func() bool { return c.panicsWithoutMembers(f) },
 		policy.GuessedPayload: func() bool {
-			f.isOfGuess = c.mayBeDueToGuess(f)
-			return f.isOfGuess
+			f.isDueToGuess = c.mayBeDueToGuess(f)
+			return f.isDueToGuess
 		},
 		policy.Overtaken: func() bool {
 			f.succeedsAfter, f.isOvertaken = c.earlierSuccess(f)
@@ -153,7 +153,7 @@ func (c *comparison) addFailure(failed *session.Failure, resaved *result) {
 }
 
 // add adds a difference to the finding for its area, and returns that.
-func (c *comparison) add(subject policy.Subject, at where, area string, d image.Difference) *finding {
+func (c *comparison) add(subject policy.Subject, at comparedPart, area string, d image.Difference) *finding {
 	f := c.newFinding(area)
 	f.where = at
 	f.differences = []image.Difference{d}
@@ -161,28 +161,28 @@ func (c *comparison) add(subject policy.Subject, at where, area string, d image.
 		f.field = c.fieldAt(at, d)
 	}
 	f.severity = c.classify(subject, policy.Facts{
-		policy.AtCut:   at == inMemory,
-		policy.InBytes: at == inBytes,
-		policy.Stored:  d.IsData(),
-		policy.Scalar:  d.Scalar,
+		policy.AtCut:      at == inMemoryAtCut,
+		policy.InBytes:    at == inSnapshotBytes,
+		policy.InDatabase: d.IsData(),
+		policy.Scalar:     d.Scalar,
 	}, evidence{
-		policy.Provisional:    func() bool { return d.Provisional },
-		policy.Resident:       func() bool { return d.Resident },
-		policy.Grew:           func() bool { return hasGrown(d) },
-		policy.SameInstant:    func() bool { return IsOneInstant(d) },
-		policy.DiffersWhenNew: func() bool { return at != inReplies && c.differsWhenNew(d) },
-		policy.LaterPosition:  func() bool { return c.isLaterPosition(at, d) },
-		policy.Saved:          func() bool { return c.isSaved(d) },
+		policy.Provisional:     func() bool { return d.Provisional },
+		policy.InBuntDB:        func() bool { return d.Resident },
+		policy.Grew:            func() bool { return hasGrown(d) },
+		policy.SameInstant:     func() bool { return IsOneInstant(d) },
+		policy.DiffersWhenNew:  func() bool { return at != inReplies && c.differsWhenNew(d) },
+		policy.LaterPosition:   func() bool { return c.isLaterPosition(at, d) },
+		policy.HeldBySnapshots: func() bool { return c.isHeldBySnapshots(d) },
 	})
 
 	if f.severity == policy.None || c.ledger.accepts(f) || c.ledger.acceptsAlias(f, d) {
 		return f
 	}
-	if isRow(f) && c.followsFromCut(f) {
+	if isFieldDiff(f) && c.followsFromCut(f) {
 		return f
 	}
 
-	if i := slices.IndexFunc(c.found, f.sameKind); i >= 0 {
+	if i := slices.IndexFunc(c.found, f.matches); i >= 0 {
 		f = c.found[i]
 		if f.where == at {
 			f.differences = append(f.differences, d)
@@ -194,7 +194,7 @@ func (c *comparison) add(subject policy.Subject, at where, area string, d image.
 	if !f.isAccepted {
 		c.found = append(c.found, f)
 	}
-	if isRow(f) && !slices.ContainsFunc(c.suspects, f.sameKind) {
+	if isFieldDiff(f) && !slices.ContainsFunc(c.suspects, f.matches) {
 		c.suspects = append(c.suspects, f)
 	}
 	return f
@@ -202,9 +202,9 @@ func (c *comparison) add(subject policy.Subject, at where, area string, d image.
 
 func (c *comparison) compareRuns() {
 	stages := []func(){
-		func() { c.compareMemory(inMemory, c.base.Cut, c.other.Cut) },
+		func() { c.compareMemory(inMemoryAtCut, c.base.Cut, c.other.Cut) },
 		c.compareReplies,
-		func() { c.compareMemory(inFinalMemory, c.base.End, c.other.End) },
+		func() { c.compareMemory(inMemoryAtEnd, c.base.End, c.other.End) },
 		c.compareSnapshots,
 	}
 	if c.check.Reapplies {
@@ -215,7 +215,7 @@ func (c *comparison) compareRuns() {
 	}
 
 	// A check that only warns needs no consequence.
-	isFinal := func(f *finding) bool { return isViolation(f) || isRowOfData(f) && c.ceiling() == policy.Warning }
+	isFinal := func(f *finding) bool { return isViolation(f) || isDataFieldDiff(f) && c.ceiling() == policy.Warning }
 	for _, stage := range stages {
 		if stage(); slices.ContainsFunc(c.found, isFinal) {
 			return
@@ -223,7 +223,7 @@ func (c *comparison) compareRuns() {
 	}
 }
 
-func (c *comparison) compareMemory(at where, a, b *image.Image) {
+func (c *comparison) compareMemory(at comparedPart, a, b *image.Image) {
 	if a == nil { // the runs do not read the state there
 		return
 	}
@@ -237,7 +237,7 @@ func (c *comparison) compareMemory(at where, a, b *image.Image) {
 		case variableOf(d) != "":
 			c.add(policy.Variable, at, areaOf(d), d)
 		default:
-			c.cutDiffers = c.cutDiffers || at == inMemory
+			c.cutDiffers = c.cutDiffers || at == inMemoryAtCut
 			c.add(policy.Memory, at, areaOf(d), d)
 		}
 
@@ -246,15 +246,15 @@ func (c *comparison) compareMemory(at where, a, b *image.Image) {
 	}
 }
 
-// suspectMemory notes the fields that differed at the cut of a run that has failed later. They are not judged.
-func (c *comparison) suspectMemory() {
+// addSuspectsAtCut notes the fields that differed at the cut of a run that has failed later. They are not judged.
+func (c *comparison) addSuspectsAtCut() {
 	if c.base.Cut == nil || c.other.Cut == nil || c.check.Reapplies {
 		return
 	}
 	for _, d := range slices.DeleteFunc(image.Distinct(c.base.Cut, c.other.Cut), c.noise.has) {
 		f := c.newFinding(areaOf(d))
 		f.differences = []image.Difference{d}
-		if !slices.ContainsFunc(c.suspects, f.sameKind) {
+		if !slices.ContainsFunc(c.suspects, f.matches) {
 			c.suspects = append(c.suspects, f)
 		}
 	}
@@ -270,7 +270,7 @@ func (c *comparison) compareReplies() {
 
 		differences := image.Distinct(a, b)
 		for _, d := range differences {
-			c.add(policy.Output, inReplies, repliesArea, d).reply = i
+			c.add(policy.Output, inReplies, repliesArea, d).replyAt = i
 		}
 		if len(differences) > 0 {
 			return
@@ -281,7 +281,7 @@ func (c *comparison) compareReplies() {
 // compareLiveSnapshot finds a snapshot that holds later entries, although applying them again has done no harm.
 func (c *comparison) compareLiveSnapshot() {
 	for _, d := range slices.DeleteFunc(image.Distinct(c.base.Cut, c.other.Cut), c.noise.has) {
-		c.add(policy.LiveSnapshot, inMemory, areaOf(d), d)
+		c.add(policy.LiveSnapshot, inMemoryAtCut, areaOf(d), d)
 	}
 }
 

@@ -18,8 +18,8 @@ const lengthSlack = 8
 // machine has state that cannot be read.
 func (c *comparison) compareSnapshots() {
 	a, b := c.base.Final, c.other.Final
-	if a != nil && c.other.refusal != nil && c.check.Plan != nil { // it has lost everything, and memory does not count
-		c.addFailure(c.other.refusal, nil)
+	if a != nil && c.other.emptyStateError != nil && c.check.Plan != nil { // it has lost everything, and memory does not count
+		c.addFailure(c.other.emptyStateError, nil)
 	}
 	if a == nil || b == nil || bytes.Equal(a, b) {
 		return
@@ -29,11 +29,11 @@ func (c *comparison) compareSnapshots() {
 	if c.check.Other.OtherInit || c.check.Plan != nil {
 		defer func(was bool) { c.isolated = was }(c.isolated)
 		c.isolated = c.search.needsIsolation.Load()
-		clear(c.resaved)
+		clear(c.restoreCache)
 	}
 
-	x, y := c.resaveOnce(a), c.resaveOnce(b)
-	for _, run := range []*result{y, x} {
+	x, y := c.restoreAndSaveOnce(a), c.restoreAndSaveOnce(b)
+	for _, run := range []*runResult{y, x} {
 		if !run.isComplete() {
 			c.addFailure(run.failure, run)
 			return
@@ -42,16 +42,16 @@ func (c *comparison) compareSnapshots() {
 	if differences := image.Distinct(x.End, y.End); len(differences) > 0 {
 		// Restore may note its own time or the like.
 		var varies noise
-		varies.learn(x.End, c.resave(a).End)
+		varies.learn(x.End, c.restoreAndSave(a).End)
 		for _, d := range differences {
 			if !varies.has(d) && !c.isOrderOfPersist(d) {
-				c.add(policy.Output, inSnapshot, areaOf(d), d)
+				c.add(policy.Output, inRestoredState, areaOf(d), d)
 			}
 		}
 	}
 
 	if !slices.ContainsFunc(c.found, isViolation) && c.bytesShowState() && c.bytesDiffer() {
-		f := c.add(policy.Output, inBytes, bytesArea, image.Difference{Path: bytesArea,
+		f := c.add(policy.Output, inSnapshotBytes, bytesArea, image.Difference{Path: bytesArea,
 			Before: image.NewLeaf(image.Quoted, string(a), false), After: image.NewLeaf(image.Quoted, string(b), false)})
 		f.suspects = append(c.provisionalFindings(), f.suspects...)
 	}
@@ -64,14 +64,14 @@ func (c *comparison) isOrderOfPersist(d image.Difference) bool {
 	if d.Stored || !d.Change().IsOrder || !readsMaps || c.check.Retries > 0 {
 		return false
 	}
-	if slices.Contains(c.unordered, d.Kind) {
+	if slices.Contains(c.orderedByPersist, d.Kind) {
 		return true
 	}
 
 	restoredWith := func(order protocol.Variation) *image.Image {
 		how := session.Environment{Phase: session.InSnapshots, Variation: order}
 		if saved := c.play(c.script, check.Uninterrupted.In(how)).Final; saved != nil {
-			return c.resaveOnce(saved).End
+			return c.restoreAndSaveOnce(saved).End
 		}
 		return nil
 	}
@@ -84,7 +84,7 @@ func (c *comparison) isOrderOfPersist(d image.Difference) bool {
 	// An order that goroutines decide in Apply differs without any variation too.
 	for variant := 1; variant <= protocol.MapOrder.Variants(); variant++ {
 		if differs(protocol.Variation{Source: protocol.MapOrder, Variant: variant}) && !differs(protocol.Variation{}) {
-			c.unordered = append(c.unordered, d.Kind)
+			c.orderedByPersist = append(c.orderedByPersist, d.Kind)
 			return true
 		}
 	}
@@ -158,7 +158,7 @@ func (c *comparison) bytesDiffer() bool {
 // machines. A nonce or a time in a header is not kept.
 func (c *comparison) variesAfterRestore() bool {
 	base, other := c.base, c.other
-	x, y := c.resaveOnce(base.Final), c.resaveOnce(other.Final)
+	x, y := c.restoreAndSaveOnce(base.Final), c.restoreAndSaveOnce(other.Final)
 	if !sameContents(base, other) && sameContents(base, x) &&
 		sameContents(other, y) {
 		return true

@@ -15,23 +15,23 @@ import (
 const (
 	// recurrences is the number of further times that a finding must appear.
 	recurrences = 2
-	// plainRuns is the number of repetitions of its base run that must lack a difference. It is plainRunsIfUnsteady if
+	// controlRuns is the number of repetitions of its base run that must lack a difference. It is plainRunsIfUnsteady if
 	// the finding has not appeared each time.
-	plainRuns, plainRunsIfUnsteady = 6, 12
+	controlRuns, controlRunsIfFlaky = 6, 12
 	// shrinkTime limits the shrinking of a violation, and briefShrinkTime that of other findings.
 	shrinkTime, briefShrinkTime = 30 * time.Second, 2 * time.Second
 )
 
 func (j *judge) reportAll(findings []*finding) {
 	// The last finding may have included this one.
-	isOpen := func(f *finding) bool { return !j.isDone() && len(j.ledger.unknown([]*finding{f})) > 0 }
+	isOpen := func(f *finding) bool { return !j.isDone() && len(j.ledger.unreported([]*finding{f})) > 0 }
 
 	for _, f := range inOrderOfReports(findings) {
 		if isOpen(f) {
-			j.catchUp()
+			j.runSkipped()
 		}
 		if isOpen(f) && j.inputs.HasGenerated(f.script) {
-			j.examineRecorded(f)
+			j.checkRecordedOnly(f)
 		}
 		if isOpen(f) {
 			j.report(f)
@@ -39,11 +39,11 @@ func (j *judge) reportAll(findings []*finding) {
 	}
 }
 
-// examineRecorded runs the check of f without the generated entries, which a finding must not seem to need.
-func (j *judge) examineRecorded(f *finding) {
+// checkRecordedOnly runs the check of f without the generated entries, which a finding must not seem to need.
+func (j *judge) checkRecordedOnly(f *finding) {
 	if s := withoutGenerated(f.script, j.inputs.IsGeneratedAt); s.Commands() > 0 && f.check.Fits(s) {
-		j.examine(f.check, s, nil)
-		j.resume() // an entry may have needed the others
+		j.runCheck(f.check, s, nil)
+		j.clearAbandoned() // an entry may have needed the others
 	}
 }
 
@@ -53,8 +53,8 @@ func (j *judge) report(f *finding) {
 		j.ledger.add(f, narrator{j.runner}.describe(f))
 	} else if f.failure.Is(session.Hang) {
 		j.reportHang(f)
-	} else if isRow(f) {
-		j.reportRow(f)
+	} else if isFieldDiff(f) {
+		j.reportFieldDiff(f)
 	} else if shrunk := j.confirmAndShrink(f); shrunk != nil {
 		j.ledger.add(shrunk, narrator{j.runner}.describe(shrunk))
 	}
@@ -63,19 +63,19 @@ func (j *judge) report(f *finding) {
 // reportHang is like report. Each full wait takes many seconds, so only the shortest log gets one.
 func (j *judge) reportHang(f *finding) {
 	var shrunk *finding
-	j.whileWaiting(untilBlocked, func() { shrunk = j.confirmAndShrink(f) })
+	j.withHangPolicy(untilBlocked, func() { shrunk = j.confirmAndShrink(f) })
 	if shrunk == nil {
 		return
 	}
 
 	again := shrunk
 	if f.severity == policy.Violation {
-		j.whileWaiting(untilLimit, func() { again = j.repeat(shrunk, shrunk.script) })
+		j.withHangPolicy(untilLimit, func() { again = j.repeat(shrunk, shrunk.script) })
 	}
 	switch {
 	case j.isAbandoned():
 	case again == nil: // a timer has ended the wait, so no other hang is certain either
-		j.waiting = untilLimit
+		j.hangPolicy = untilLimit
 	default:
 		j.ledger.add(shrunk, narrator{j.runner}.describe(shrunk))
 	}
@@ -83,8 +83,8 @@ func (j *judge) reportHang(f *finding) {
 
 // confirmAndShrink returns the shortest form of a finding, or nil if it does not count. The ledger then has the reason.
 func (j *judge) confirmAndShrink(f *finding) *finding {
-	defer func(before *finding) { j.repeated = before }(j.repeated)
-	j.repeated = f
+	defer func(before *finding) { j.confirming = before }(j.confirming)
+	j.confirming = f
 
 	if j.isArtifactOfIndexes(f) && j.repeat(f, f.script) != nil {
 		j.ledger.caveat("a finding in " + f.area + " was not counted in a log that has no free index for a " +
@@ -96,14 +96,14 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 		return nil
 	}
 
-	if j.job.kind == check.LargeStates && j.needsTwoProcesses(f) {
+	if j.job.kind == check.LargeStates && j.differsOnlyAcrossProcesses(f) {
 		j.job.sharesProcess = true
 		j.abandon(&abandonment{kind: mustRepeat})
 		return nil
 	}
 
 	confirmed := j.confirm(f)
-	if confirmed == nil && f.isByChance && j.isSteady(f) { // a rare disturbance must not hide a steady defect in its field
+	if confirmed == nil && f.baseAlsoDiffers && j.alwaysRecurs(f) { // a rare disturbance must not hide a steady defect in its field
 		confirmed = j.confirm(f)
 	}
 	switch {
@@ -121,22 +121,22 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 	limit := briefShrinkTime
 	if !j.ledger.needsStory(confirmed, j.job.name) {
 		limit = 0
-	} else if isViolation(f) || isRowOfData(f) && j.ledger.timeOfTable() < shrinkTime { // a server may have dozens
+	} else if isViolation(f) || isDataFieldDiff(f) && j.ledger.timeOnFieldDiffs() < shrinkTime { // a server may have dozens
 		limit = shrinkTime
 	}
 	shrunk := j.shrinkWithin(confirmed, limit)
-	shrunk.related = j.ledger.unknown(shrunk.related)
+	shrunk.related = j.ledger.unreported(shrunk.related)
 
 	// Once a row is accepted, nothing shrinks its log. The line for a field that only then differs would match nothing.
 	shrunk.related = slices.DeleteFunc(slices.Clone(shrunk.related), func(g *finding) bool {
-		return isRow(g) && !slices.ContainsFunc(confirmed.related, g.sameKind)
+		return isFieldDiff(g) && !slices.ContainsFunc(confirmed.related, g.matches)
 	})
 	return shrunk
 }
 
-// needsTwoProcesses reports whether a difference of a large state, whose machines have a process each, is only one
+// differsOnlyAcrossProcesses reports whether a difference of a large state, whose machines have a process each, is only one
 // between processes. That is allowed for a layout, but not for replies and rows.
-func (j *judge) needsTwoProcesses(f *finding) bool {
+func (j *judge) differsOnlyAcrossProcesses(f *finding) bool {
 	mayBeLayout := f.failure == nil && f.where != inReplies && !f.differences[0].IsData()
 	if !mayBeLayout || j.job.sharesProcess || j.search.needsIsolation.Load() {
 		return false
@@ -148,7 +148,7 @@ func (j *judge) needsTwoProcesses(f *finding) bool {
 			again = j.repeat(f, f.script)
 		}
 	})
-	return !j.resume() && again == nil && j.repeat(f, f.script) != nil // or it is only rare
+	return !j.clearAbandoned() && again == nil && j.repeat(f, f.script) != nil // or it is only rare
 }
 
 // confirm returns f as it appears again with each machine in a new process, or nil. If only machines of one process
@@ -156,14 +156,14 @@ func (j *judge) needsTwoProcesses(f *finding) bool {
 func (j *judge) confirm(f *finding) (confirmed *finding) {
 	if j.job.sharesProcess && f.failure == nil {
 		j.host.Stop()
-		return j.recur(f)
+		return j.reproduce(f)
 	}
-	j.inNewProcesses(func() { confirmed = j.recur(f) })
+	j.inNewProcesses(func() { confirmed = j.reproduce(f) })
 	return confirmed
 }
 
-// recur returns f as it last appeared, if it does so often enough.
-func (j *judge) recur(f *finding) *finding {
+// reproduce returns f as it last appeared, if it does so often enough.
+func (j *judge) reproduce(f *finding) *finding {
 	retries := f.check.Retries
 	if f.check.Plan != nil { // the goroutines of a store may shift the point
 		retries = check.Again.Retries
@@ -191,24 +191,24 @@ func (j *judge) recur(f *finding) *finding {
 	}
 
 	// Two runs of a nondeterministic machine may agree by chance.
-	runs := plainRuns
+	runs := controlRuns
 	if f.severity <= policy.Warning {
 		runs = 1
 	} else if wasMissed {
-		runs = plainRunsIfUnsteady
+		runs = controlRunsIfFlaky
 	}
 	for range runs {
 		if j.differsFromBase(last, last.base) {
-			f.isByChance = f.severity > policy.Warning && !j.differsFromBase(last, j.play(f.script, f.check.Base))
+			f.baseAlsoDiffers = f.severity > policy.Warning && !j.differsFromBase(last, j.play(f.script, f.check.Base))
 			return nil
 		}
 	}
 	return last
 }
 
-// isSteady reports whether f appears in each of many repetitions, which chance hardly brings about.
-func (j *judge) isSteady(f *finding) bool {
-	for range plainRunsIfUnsteady {
+// alwaysRecurs reports whether f appears in each of many repetitions, which chance hardly brings about.
+func (j *judge) alwaysRecurs(f *finding) bool {
+	for range controlRunsIfFlaky {
 		if j.repeat(f, f.script) == nil {
 			return false
 		}
@@ -217,7 +217,7 @@ func (j *judge) isSteady(f *finding) bool {
 }
 
 // differsFromBase repeats the base run of f, and reports whether it differs from an earlier one in the place of f.
-func (j *judge) differsFromBase(f *finding, earlier *result) bool {
+func (j *judge) differsFromBase(f *finding, earlier *runResult) bool {
 	explains := func(g *finding) bool { // a random order loses nothing
 		return g.area == f.area && (g.field.shape != accept.Order || f.field.shape == accept.Order)
 	}
@@ -234,8 +234,8 @@ func (j *judge) repeat(f *finding, s script) *finding {
 		return nil
 	}
 
-	all := j.findings(c, s, nil)
-	i := slices.IndexFunc(all, f.sameKind)
+	all := j.findingsOf(c, s, nil)
+	i := slices.IndexFunc(all, f.matches)
 	if i < 0 {
 		return nil
 	}
@@ -249,9 +249,9 @@ func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
 	// A shorter script may make an entry hang, which must cost neither the log nor the finding.
 	until := time.Now().Add(limit)
 	shortest := j.simplifyFault(f, until)
-	k := shrinker{best: shortest.script, until: until, fails: func(s script) (script, bool) {
+	k := shrinker{best: shortest.script, deadline: until, fails: func(s script) (script, bool) {
 		next := j.repeatShorter(shortest, s)
-		if j.resume() || next == nil {
+		if j.clearAbandoned() || next == nil {
 			return s, false
 		}
 		if j.denialOf(next) != "" || j.isArtifactOfIndexes(next) { // a replay would not report it
@@ -266,18 +266,18 @@ func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
 		k.removeBlocks()
 	}
 	if !isGrown || k.length() <= fsmlog.LongestMix/3 {
-		relinker{runner: j.runner, k: &k, base: func() *result { return shortest.base }}.removeRanges(f.check.Retries)
+		relinker{runner: j.runner, k: &k, base: func() *runResult { return shortest.base }}.removeRanges(f.check.Retries)
 	}
-	if isViolation(f) || isRowOfData(f) {
+	if isViolation(f) || isDataFieldDiff(f) {
 		k.removePairs()
 	}
-	k.removeEvents()
+	k.removeTermsAndGaps()
 	shortest = j.simplifyFault(shortest, until)
 
 	if shortest != f {
 		shortest = j.confirm(shortest)
 	}
-	if j.resume() || shortest == nil {
+	if j.clearAbandoned() || shortest == nil {
 		shortest = f
 	}
 	shortest.shrunkFrom = f.script.Commands()
@@ -291,11 +291,11 @@ func (j *judge) explainUnconfirmed(f *finding) {
 		return
 	}
 
-	j.examinePools(f)
+	j.checkSyncPools(f)
 	if j.isDone() {
 		return
 	}
-	if !j.isolated && !f.isByChance && j.recur(f) != nil {
+	if !j.isolated && !f.baseAlsoDiffers && j.reproduce(f) != nil {
 		j.isolate("earlier ones in the same process changed the results")
 		j.abandon(&abandonment{kind: mustRepeat})
 		return
@@ -304,21 +304,21 @@ func (j *judge) explainUnconfirmed(f *finding) {
 	// Nondeterminism makes any check fail by chance.
 	if f.check.Name != check.Again.Name {
 		for range 1 + check.Again.Retries {
-			j.examine(check.Again, f.script, nil)
+			j.runCheck(check.Again, f.script, nil)
 		}
 	}
 	if hasOwnClock(&j.survey) && f.check != check.Later {
-		j.examine(check.Later, f.script, nil)
+		j.runCheck(check.Later, f.script, nil)
 	}
 
-	if len(j.ledger.unknown([]*finding{f})) > 0 && !j.isAbandoned() {
+	if len(j.ledger.unreported([]*finding{f})) > 0 && !j.isAbandoned() {
 		j.ledger.addUnconfirmed(f, narrator{j.runner}.headline(f))
 	}
 }
 
-// examinePools looks for a sync.Pool that has carried a value from the end of one run to the start of the next.
+// checkSyncPools looks for a sync.Pool that has carried a value from the end of one run to the start of the next.
 // A machine that gets the log twice then shows that by itself.
-func (j *judge) examinePools(f *finding) {
+func (j *judge) checkSyncPools(f *finding) {
 	c := check.NewProcess
 	if j.isolated || j.isStuck(c.IfStuck) || j.options.AfterModule || f.severity <= policy.Warning {
 		return
@@ -331,9 +331,9 @@ func (j *judge) examinePools(f *finding) {
 
 	// Other nondeterminism would fail that check too.
 	j.inNewProcesses(func() {
-		if len(j.findings(check.Again, twice, nil)) == 0 {
-			j.examine(c, twice, nil)
+		if len(j.findingsOf(check.Again, twice, nil)) == 0 {
+			j.runCheck(c, twice, nil)
 		}
 	})
-	j.resume() // the repeated entries may be invalid
+	j.clearAbandoned() // the repeated entries may be invalid
 }

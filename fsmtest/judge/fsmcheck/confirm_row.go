@@ -17,7 +17,7 @@ func inOrderOfReports(findings []*finding) []*finding {
 	for _, f := range findings {
 		showsIt := func(g *finding) bool { return isViolation(g) && g.area == f.area }
 		switch {
-		case !isRow(f):
+		case !isFieldDiff(f):
 			others = append(others, f)
 		case slices.ContainsFunc(findings, showsIt):
 			last = append(last, f)
@@ -28,41 +28,41 @@ func inOrderOfReports(findings []*finding) []*finding {
 	return slices.Concat(first, others, last)
 }
 
-// reportRow is like report. The other rows of the shortest log share its story, which saves shrinking each.
-func (j *judge) reportRow(f *finding) {
+// reportFieldDiff is like report. The other rows of the shortest log share its story, which saves shrinking each.
+func (j *judge) reportFieldDiff(f *finding) {
 	began, isNew := time.Now(), j.ledger.needsStory(f, j.job.name)
 	if shrunk := j.confirmAndShrink(f); shrunk != nil {
 		for _, one := range append([]*finding{shrunk}, shrunk.related...) {
 			// Without shrinking, a new field would get a long story.
 			if one == shrunk || isNew || !j.ledger.needsStory(one, j.job.name) {
 				one.shrunkFrom = shrunk.shrunkFrom
-				j.ledger.addRow(one, narrator{j.runner}.describeRow(*one))
+				j.ledger.addFieldDiff(one, narrator{j.runner}.describeFieldDiff(*one))
 			}
 		}
 	}
-	j.ledger.update(func() { j.ledger.tableTime += time.Since(began) })
+	j.ledger.update(func() { j.ledger.fieldDiffTime += time.Since(began) })
 }
 
 // consequenceTries is the number of logs in which each field and check gets seekConsequence.
 const consequenceTries = 2
 
 // seekConsequence tries further scripts in a check, if memory has differed in its run. That may be nil.
-func (j *judge) seekConsequence(c *check.Check, s script, run *result) {
+func (j *judge) seekConsequence(c *check.Check, s script, run *runResult) {
 	isShortRestore := run != nil && c.Stage == check.Snapshots && s.Cut <= fsmlog.LongestMix
 	if !isShortRestore || j.isDone() || !j.ledger.maySeek(run.suspects) {
 		return
 	}
 
 	// Repeated entries may be invalid, and another seed would not see the rows that only these scripts cause.
-	accepted := j.acceptsEntries
-	j.acceptsEntries = false
+	accepted := j.entriesKnownGood
+	j.entriesKnownGood = false
 	for _, next := range revealingScripts(c, s) {
 		if c.Fits(next) && !j.isDone() {
-			j.reportAll(slices.DeleteFunc(j.findings(c, next, nil), func(f *finding) bool { return !isViolation(f) }))
-			j.resume()
+			j.reportAll(slices.DeleteFunc(j.findingsOf(c, next, nil), func(f *finding) bool { return !isViolation(f) }))
+			j.clearAbandoned()
 		}
 	}
-	j.acceptsEntries = accepted
+	j.entriesKnownGood = accepted
 }
 
 // revealingScripts returns the scripts in which a difference at the cut of s is likeliest to have a consequence.
@@ -87,14 +87,14 @@ func (l *ledger) maySeek(suspects []*finding) (may bool) {
 	defer l.mu.Unlock()
 	keys := map[defectKey]bool{}
 	for _, f := range suspects {
-		if isRow(f) && (f.isAccepted || l.table.has(f.field.name)) {
+		if isFieldDiff(f) && (f.isAccepted || l.fieldTable.has(f.field.name)) {
 			keys[defectKey{check: f.check.Name, area: f.field.name}] = true
 		}
 	}
 
 	for key := range keys {
-		l.sought[key]++
-		may = may || l.sought[key] <= consequenceTries
+		l.consequenceSearches[key]++
+		may = may || l.consequenceSearches[key] <= consequenceTries
 	}
 	return may
 }

@@ -11,7 +11,7 @@ import (
 type denials struct{ inMethod, afterInit, ever string }
 
 // with returns d and the denials of runs, which may be nil.
-func (d denials) with(runs ...*result) denials {
+func (d denials) with(runs ...*runResult) denials {
 	for _, run := range runs {
 		if run != nil {
 			d.inMethod = cmp.Or(d.inMethod, run.Denied)
@@ -60,7 +60,7 @@ func (f *finding) denials() denials {
 	if f.check.Plan != nil {
 		return denials{}
 	}
-	return denials{}.with(f.resaved, f.base, f.other)
+	return denials{}.with(f.failedRestore, f.base, f.other)
 }
 
 func (j *judge) denialOf(f *finding) string {
@@ -68,5 +68,5 @@ func (j *judge) denialOf(f *finding) string {
 }
 
 func (m *mismatch) denial() string {
-	return m.exchange.denials.possibleCause(m.runner, m.call, m.script)
+	return m.trial.denials.possibleCause(m.runner, m.failedCall, m.script)
 }

@@ -60,7 +60,7 @@ func (s *search) nextJob() (j job, ok bool) {
 func (s *search) state() schedule.State {
 	state := schedule.State{Progress: s.progress(), Ready: map[schedule.Source]bool{},
 		AwaitsRecording: s.given.awaitsRecording, NeedsKinds: s.generated.needsKinds(),
-		HasUrgent: s.frontier.HasUrgent(), HasDebts: s.frontier.HasDebts()}
+		HasLikelyViolation: s.frontier.HasUrgent(), HasUncheckedCode: s.frontier.HasDebts()}
 	for name, source := range s.sources.all {
 		state.Ready[name] = source.isReady()
 	}
@@ -70,18 +70,18 @@ func (s *search) state() schedule.State {
 // progress returns the part of state on which deadlines depend. The caller holds the lock.
 func (s *search) progress() schedule.Progress {
 	return schedule.Progress{Judged: s.tally.stats.Judged, Lost: s.tally.stats.Lost, HasMixed: s.mixes.hasMixed,
-		HasTooFewKinds: s.tally.hasTooFewKinds(), TableTime: s.ledger.timeOfTable()}
+		HasTooFewKinds: s.tally.hasTooFewKinds(), FieldDiffTime: s.ledger.timeOnFieldDiffs()}
 }
 
-// isOver reports progress between two checks, and whether the job must end. No limit ends a likely violation.
-func (s *search) isOver(j job) bool {
+// isOutOfTime reports progress between two checks, and whether the job must end. No limit ends a likely violation.
+func (s *search) isOutOfTime(j job) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if j.source == schedule.Given {
 		s.schedule.NoteGiven(time.Now())
 	}
 	s.reportProgress()
-	return !j.proposal.IsUrgent && s.schedule.IsLate(time.Now(), j.source, s.progress())
+	return !j.proposal.IsUrgent && s.schedule.IsPastDeadline(time.Now(), j.source, s.progress())
 }
 
 // stats returns the counts so far. The caller holds the lock, or all jobs have ended.
@@ -94,8 +94,8 @@ func (s *search) stats() Stats {
 
 func (s *search) reportProgress() { s.options.Progress(s.stats()) }
 
-// finish enters a log that has met its checks. run is its plain run, or nil if it had no command that could be applied.
-func (s *search) finish(j job, judged script, run *result) {
+// recordJudgedLog enters a log that has met its checks. run is its plain run, or nil if it had no command that could be applied.
+func (s *search) recordJudgedLog(j job, judged script, run *runResult) {
 	var mayFail bool
 	s.update(func() {
 		s.tally.countDropped(j.dropped)
@@ -105,18 +105,18 @@ func (s *search) finish(j job, judged script, run *result) {
 
 	switch {
 	case run != nil:
-		s.settle(j, judged, run)
+		s.recordCoverage(j, judged, run)
 		s.noteDenials(j, judged, run)
-		s.count(j, judged, run)
+		s.tallyJudgedLog(j, judged, run)
 	case mayFail, s.ledger.isDecided():
 		s.frontier.Release(j.proposal, nil)
 	default:
-		s.lose(j, &abandonment{reason: "Apply failed at too many entries"})
+		s.recordLostLog(j, &abandonment{reason: "Apply failed at too many entries"})
 	}
 }
 
-// settle tells the frontier what a judged log has reached, and gives the log to the corpus if that is new.
-func (s *search) settle(j job, judged script, run *result) {
+// recordCoverage tells the frontier what a judged log has reached, and gives the log to the corpus if that is new.
+func (s *search) recordCoverage(j job, judged script, run *runResult) {
 	goals := s.frontier.GoalsIn(judged.Entries, run.Replies)
 	if run.covers {
 		s.frontier.Release(j.proposal, goals)
@@ -134,7 +134,7 @@ func (s *search) settle(j job, judged script, run *result) {
 }
 
 // noteDenials enters what the sandbox has denied in a judged log. A made-up path does not make the search undecided.
-func (s *search) noteDenials(j job, judged script, run *result) {
+func (s *search) noteDenials(j job, judged script, run *runResult) {
 	if run.Denied != "" {
 		s.ledger.caveat("the sandbox did not let the machine " + run.Denied)
 	}
@@ -148,8 +148,8 @@ func (s *search) noteDenials(j job, judged script, run *result) {
 	}
 }
 
-// count enters a judged log into the tally and the sources.
-func (s *search) count(j job, judged script, run *result) {
+// tallyJudgedLog enters a judged log into the tally and the sources.
+func (s *search) tallyJudgedLog(j job, judged script, run *runResult) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.tally.countLog(judged, run)
@@ -163,12 +163,12 @@ func (s *search) count(j job, judged script, run *result) {
 	s.reportProgress()
 }
 
-// lose enters a log that could not be judged.
-func (s *search) lose(j job, a *abandonment) {
+// recordLostLog enters a log that could not be judged.
+func (s *search) recordLostLog(j job, a *abandonment) {
 	s.frontier.Release(j.proposal, nil)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if j.source == schedule.Generated && s.generated.excuse(j, a) {
+	if j.source == schedule.Generated && s.generated.tolerateLoss(j, a) {
 		return
 	}
 
@@ -182,10 +182,10 @@ func (s *search) lose(j job, a *abandonment) {
 	s.reportProgress()
 }
 
-// giveBack enters a log that the end of the search has cut short.
-func (s *search) giveBack(j job) {
+// recordUnfinishedLog enters a log that the end of the search has cut short.
+func (s *search) recordUnfinishedLog(j job) {
 	s.frontier.GiveBack(j.proposal)
 	if j.source == schedule.Given {
-		s.update(func() { s.given.cut++ })
+		s.update(func() { s.given.unfinished++ })
 	}
 }

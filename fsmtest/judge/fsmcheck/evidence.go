@@ -17,10 +17,10 @@ import (
 
 // This file establishes the facts that cost further runs.
 
-// isSaved reports whether snapshots hold the field of a difference: Restore has brought back a value of it that a new
+// isHeldBySnapshots reports whether snapshots hold the field of a difference: Restore has brought back a value of it that a new
 // machine lacks. The defect may lose all of a larger state, so the beginnings of the script count too. Other logs do
 // not, since a replay lacks them. A package variable must be back as a whole in the base run, which has restored.
-func (c *comparison) isSaved(d image.Difference) bool {
+func (c *comparison) isHeldBySnapshots(d image.Difference) bool {
 	if name := variableOf(d); name != "" {
 		original := c.play(c.script, check.Uninterrupted)
 		isLost := func(lost image.Difference) bool { return variableOf(lost) == name }
@@ -41,10 +41,10 @@ func (c *comparison) isSaved(d image.Difference) bool {
 	}
 
 	field := withoutKeys(d.Kind)
-	initial := valuesAt(c.empty.Image, field)
+	initial := valueHashesAt(c.emptyState.Image, field)
 	matches := map[uint64]bool{}
 	for _, r := range c.roundTrips {
-		original, restored := valuesAt(r.original, field), valuesAt(r.restored, field)
+		original, restored := valueHashesAt(r.original, field), valueHashesAt(r.restored, field)
 		maps.DeleteFunc(original, func(sum uint64, _ bool) bool { return !restored[sum] || initial[sum] })
 		maps.Copy(matches, original)
 	}
@@ -56,33 +56,33 @@ func (c *comparison) isSaved(d image.Difference) bool {
 
 // differsWhenNew is policy.DiffersWhenNew.
 func (c *comparison) differsWhenNew(d image.Difference) bool {
-	if c.whenNew == nil {
-		c.whenNew = &noise{}
-		c.whenNew.learn(c.empty.Image, c.play(script{}, c.check.Other).End)
+	if c.newMachineNoise == nil {
+		c.newMachineNoise = &noise{}
+		c.newMachineNoise.learn(c.emptyState.Image, c.play(script{}, c.check.Other).End)
 	}
-	return c.whenNew.has(d)
+	return c.newMachineNoise.has(d)
 }
 
 // isLaterPosition is policy.LaterPosition. It moves those entries, so it needs to know no encoding. An element that
 // only one side has is data, unless the backup is empty: the first write may create the row of the index.
-func (c *comparison) isLaterPosition(at where, d image.Difference) bool {
+func (c *comparison) isLaterPosition(at comparedPart, d image.Difference) bool {
 	if at == inReplies || d.After == nil || d.Before == nil && c.hasData(c.base.End) {
 		return false
 	}
-	if c.moved == nil {
+	if c.shiftedRun == nil {
 		const odd = time.Minute + 1001001001*time.Nanosecond
-		c.moved = c.play(c.script.WithGap(1, 1, odd), c.check.Other)
+		c.shiftedRun = c.play(c.script.WithGap(1, 1, odd), c.check.Other)
 	}
 
 	var varies noise
 	switch {
-	case at == inFinalMemory:
-		varies.learn(c.other.End, c.moved.End)
-	case c.moved.Final == nil:
-	case at == inBytes:
-		return len(c.other.Final) <= len(c.base.Final)+lengthSlack && !bytes.Equal(c.other.Final, c.moved.Final)
+	case at == inMemoryAtEnd:
+		varies.learn(c.other.End, c.shiftedRun.End)
+	case c.shiftedRun.Final == nil:
+	case at == inSnapshotBytes:
+		return len(c.other.Final) <= len(c.base.Final)+lengthSlack && !bytes.Equal(c.other.Final, c.shiftedRun.Final)
 	default:
-		varies.learn(c.resaveOnce(c.other.Final).End, c.resaveOnce(c.moved.Final).End)
+		varies.learn(c.restoreAndSaveOnce(c.other.Final).End, c.restoreAndSaveOnce(c.shiftedRun.Final).End)
 	}
 	return slices.ContainsFunc(varies.paths, func(path string) bool { return areNested(path, d.Path) })
 }
@@ -94,7 +94,7 @@ func (rn *runner) worksOnSomeData(s script) bool {
 		return false
 	}
 	whole := rn.play(s, check.Uninterrupted)
-	showsNoData := !rn.resume() && whole.isComplete() && !rn.changesMemory && // as with counters or plain files
+	showsNoData := !rn.clearAbandoned() && whole.isComplete() && !rn.changesMemory && // as with counters or plain files
 		!rn.hasData(whole.Cut) && !rn.hasData(whole.End)
 
 	roundTrip := &check.Run{Ops: check.Restored.Ops, Properties: check.AtCaptures}
@@ -102,7 +102,7 @@ func (rn *runner) worksOnSomeData(s script) bool {
 		beginning := fsmlog.Placed(s.Entries[:min(n, len(s.Entries))], fsmlog.Places{Snapshot: n})
 		run := rn.play(beginning, roundTrip)
 		last := beginning.Cut - 1
-		if rn.resume() || run.Final == nil {
+		if rn.clearAbandoned() || run.Final == nil {
 			continue
 		}
 		hasSucceeded := run.succeeded(last) && !s.Entries[last].IsConfiguration()
@@ -116,8 +116,8 @@ func (rn *runner) worksOnSomeData(s script) bool {
 // roundTrip is a state before and after a snapshot. Either is nil after a failure.
 type roundTrip struct{ original, restored *image.Image }
 
-// valuesAt returns the hashes of the values of a field, and of its elements, that are not zero.
-func valuesAt(state *image.Image, field string) map[uint64]bool {
+// valueHashesAt returns the hashes of the values of a field, and of its elements, that are not zero.
+func valueHashesAt(state *image.Image, field string) map[uint64]bool {
 	sums := map[uint64]bool{}
 	eachPart(state, "", func(path string, m *image.Image) {
 		if path == field && !m.Zero {
@@ -164,12 +164,12 @@ func (c *comparison) panicsWithoutMembers(f *finding) bool {
 	s.Entries[at] = fsmlog.InPlaceOf(s.Entries[at], fsmlog.Configuration(0))
 
 	again := c.play(s, check.Uninterrupted).failure
-	if c.resume() || again == nil || again.At != at || again.Response.Stack != f.failure.Response.Stack {
+	if c.clearAbandoned() || again == nil || again.At != at || again.Response.Stack != f.failure.Response.Stack {
 		return false
 	}
 
 	// ApplyBatch may quote the bytes that it has taken for a command. One line may also both find and parse a member.
-	return c.facts.IsBatching || again.Text == f.failure.Text
+	return c.machine.IsBatching || again.Text == f.failure.Text
 }
 
 // These limit the runs that look for an earlier success of the entries that panic at one place: at first, and for each
@@ -188,25 +188,25 @@ func (c *comparison) earlierSuccess(f *finding) (after int, ok bool) {
 	}
 
 	// A warning stays one while it is shrunk.
-	if c.repeated != nil && c.repeated.severity != policy.Violation {
+	if c.confirming != nil && c.confirming.severity != policy.Violation {
 		return 0, false
 	}
 
-	for _, n := range earlierPlaces(at) {
-		if c.repeated == nil && !c.search.mayTryEarlier(f.area) {
+	for _, n := range earlierPositions(at) {
+		if c.confirming == nil && !c.search.mayTryEarlier(f.area) {
 			break
 		}
 
 		run := c.play(script{Entries: append(entries[:n:n], fsmlog.InPlaceOf(entries[n], failed))}, check.Uninterrupted)
-		if !c.resume() && run.succeeded(n) {
+		if !c.clearAbandoned() && run.succeeded(n) {
 			return n, true
 		}
 	}
 	return 0, false
 }
 
-// earlierPlaces returns numbers below n: all that are near either end, and ever fewer of the others.
-func earlierPlaces(n int) (places []int) {
+// earlierPositions returns numbers below n: all that are near either end, and ever fewer of the others.
+func earlierPositions(n int) (places []int) {
 	for distance := 0; distance < n; distance += 1 + distance/4 {
 		places = ordered.Add(places, n-1-distance, distance)
 	}
@@ -236,9 +236,9 @@ func (c *comparison) waitsForServer() (waits bool) {
 		s.Entries = fsmlog.AppendAgain(s.Entries, repeated, 0)
 	}
 
-	c.whileWaiting(untilBlocked, func() {
+	c.withHangPolicy(untilBlocked, func() {
 		control := c.play(s, check.AtCut(slices.Repeat(check.Ops{session.Snapshot{}}, check.ManyDrops)...))
-		waits = c.resume() || control.failure.Is(session.Hang)
+		waits = c.clearAbandoned() || control.failure.Is(session.Hang)
 	})
 	return waits
 }

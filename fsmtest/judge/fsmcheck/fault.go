@@ -20,10 +20,10 @@ import (
 const (
 	// faultsPerJob follow the listing of up to logsPerJob logs.
 	faultsPerJob, logsPerJob = 14, 2
-	// longestFaulted limits the entries before a fault, each of which is applied up to four times.
-	longestFaulted = 512
-	// faultedBatch is the size of the batches in which a machine is killed.
-	faultedBatch = 3
+	// maxEntriesBeforeFault limits the entries before a fault, each of which is applied up to four times.
+	maxEntriesBeforeFault = 512
+	// faultBatchSize is the size of the batches in which a machine is killed.
+	faultBatchSize = 3
 	// maxFaultHangs ends the faults of a search, since each takes callLimit.
 	maxFaultHangs = 3
 	// maxRechecks limits the logs that a job gives to the other checks because a clean restart differs in them.
@@ -46,7 +46,7 @@ type faults struct {
 func (fs *faults) isReady() bool { return fs.hangs < maxFaultHangs && fs.pool.HasWork() }
 
 func (fs *faults) next() (j job, steps int, ok bool) {
-	return job{source: schedule.Faults, number: fs.search.schedule.Begun(schedule.Faults)}, faultsPerJob, true
+	return job{source: schedule.Faults, number: fs.search.schedule.JobsBegun(schedule.Faults)}, faultsPerJob, true
 }
 
 func (fs *faults) run(j *judge, next job) error {
@@ -56,14 +56,14 @@ func (fs *faults) run(j *judge, next job) error {
 	for range logsPerJob {
 		if log := in.pool.NextLog(); log != nil {
 			n := len(log.Entries)
-			in.list(log, fsmlog.SnapshotAt(log.Entries, n-random.IntN((n+1)/2), random))
+			in.listPoints(log, fsmlog.SnapshotAt(log.Entries, n-random.IntN((n+1)/2), random))
 		}
 	}
 	return in.trySome(faultsPerJob)
 }
 
-// goesOn reports progress after a fault, and whether there is time for another.
-func (fs *faults) goesOn() bool {
+// mayContinue reports progress after a fault, and whether there is time for another.
+func (fs *faults) mayContinue() bool {
 	s := fs.search
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -97,7 +97,7 @@ func (fs *faults) caveats() (caveats []string) {
 // whyNoFaults returns the reason for which the machine gets none, or "".
 func (rn *runner) whyNoFaults() string {
 	switch {
-	case !rn.facts.HasFolder, rn.options.AfterModule:
+	case !rn.machine.HasFolder, rn.options.AfterModule:
 		return "the machine has no folder that outlasts a restart"
 	case rn.options.NoCrashes:
 		return "--no crashes is set"
@@ -108,12 +108,12 @@ func (rn *runner) whyNoFaults() string {
 }
 
 // offer gives a judge's current log, which has met its checks, to the pool. plain is its run, or nil.
-func (fs *faults) offer(j *judge, s script, plain *result) error {
+func (fs *faults) offer(j *judge, s script, plain *runResult) error {
 	l, saved := j.ledger, j.job.fault
 	if why := j.whyNoFaults(); why != "" {
 		if j.options.FailOnDiskErrors || saved != nil && j.options.isReplay {
 			l.undecided("no crash or failing write was tried, since " + why)
-		} else if j.facts.HasFolder && !j.options.AfterModule {
+		} else if j.machine.HasFolder && !j.options.AfterModule {
 			l.caveat("no crash was tried, since " + why)
 		}
 		return nil
@@ -122,7 +122,7 @@ func (fs *faults) offer(j *judge, s script, plain *result) error {
 		return nil
 	}
 
-	s = s.UpTo(min(len(s.Entries), longestFaulted))
+	s = s.UpTo(min(len(s.Entries), maxEntriesBeforeFault))
 	log := &faultpool.Log{Name: j.job.name, Clock: j.job.clock, Script: s,
 		Goals: j.search.frontier.GoalsIn(s.Entries, plain.Replies)}
 	for at, e := range s.Entries {
@@ -142,13 +142,13 @@ func (in injector) repeatSaved(t faultpool.Trial) error {
 
 	isJudged := false
 	for range 1 + check.Again.Retries { // so may the goroutines of a store
-		isJudged = in.try(t) || isJudged
+		isJudged = in.tryFault(t) || isJudged
 	}
 	if !isJudged && in.options.isReplay && !in.isDone() {
 		in.ledger.undecided("the saved crash or failing write could not be judged")
 	}
 
-	in.list(t.Log, t.Script)
+	in.listPoints(t.Log, t.Script)
 	return in.trySome(faultsPerJob)
 }
 
@@ -168,8 +168,8 @@ func (in injector) trySome(n int) error {
 		if !ok {
 			break
 		}
-		in.try(t)
-		goesOn = in.search.faults.goesOn()
+		in.tryFault(t)
+		goesOn = in.search.faults.mayContinue()
 	}
 
 	if in.abandoned.is(fatal) {
@@ -178,15 +178,15 @@ func (in injector) trySome(n int) error {
 	return nil
 }
 
-// with calls runs while a log is the current one. Only a fatal error outlasts it.
-func (in injector) with(log *faultpool.Log, runs func()) {
+// withLog calls runs while a log is the current one. Only a fatal error outlasts it.
+func (in injector) withLog(log *faultpool.Log, runs func()) {
 	if in.isDone() {
 		return
 	}
 	in.job = job{source: schedule.Faults, name: log.Name, clock: log.Clock}
 	in.isolated = in.isolated || in.search.needsIsolation.Load()
-	in.acceptsEntries = true
-	clear(in.resaved)
+	in.entriesKnownGood = true
+	clear(in.restoreCache)
 
 	if runs(); in.abandoned.is(mustRepeat, sharedProcessCrashed) {
 		in.abandoned = nil
@@ -199,22 +199,22 @@ func (in injector) with(log *faultpool.Log, runs func()) {
 }
 
 func (in injector) planOf(t faultpool.Trial) check.Plan {
-	if !in.facts.IsBatching { // a saved fault may be older than the machine
+	if !in.machine.IsBatching { // a saved fault may be older than the machine
 		t.Batch = 0
 	}
 	return check.Plan{Fault: t.Fault, SkipsRestore: in.skipsRestore(), HasProperties: in.hasProperties()}
 }
 
-// list enters the points of a log into the pool. s has the places for its snapshot.
-func (in injector) list(log *faultpool.Log, s script) {
+// listPoints enters the points of a log into the pool. s has the places for its snapshot.
+func (in injector) listPoints(log *faultpool.Log, s script) {
 	var journals []string
-	in.with(log, func() {
-		if in.keepsState(s) {
+	in.withLog(log, func() {
+		if in.learnKeptState(s) {
 			in.pool.NoteStoredState()
 		}
 		journals = uncutJournals(in.listEntries(log, 0))
-		if in.facts.IsBatching {
-			in.listEntries(log, faultedBatch)
+		if in.machine.IsBatching {
+			in.listEntries(log, faultBatchSize)
 		}
 	})
 	if journals = in.search.faults.addJournals(journals); len(journals) > 0 {
@@ -238,7 +238,7 @@ func (in injector) listEntries(log *faultpool.Log, batch int) []session.Interrup
 	calls := in.play(log.Script, check.EachEntry(size)).Interruptions
 	for i, seen := range calls {
 		s := fsmlog.Placed(log.Entries, fsmlog.Places{Persist: (i + 1) * size})
-		if size > 1 || !s.Entries[i].IsConfiguration() || in.facts.TakesConfigurations() {
+		if size > 1 || !s.Entries[i].IsConfiguration() || in.machine.TakesConfigurations() {
 			t := faultpool.Trial{Log: log, Script: s, In: check.InApply, Batch: batch}
 			in.pool.Add(t, seen.Points)
 			in.pool.AddCuts(t, seen.LongWrites)
@@ -249,7 +249,7 @@ func (in injector) listEntries(log *faultpool.Log, batch int) []session.Interrup
 
 func (in injector) listCall(log *faultpool.Log, call check.Call, at fsmlog.Places) {
 	t := faultpool.Trial{Log: log, Script: fsmlog.Placed(log.Entries, at), In: call}
-	in.with(log, func() {
+	in.withLog(log, func() {
 		if seen, ok := in.pointsOf(in.planOf(t), t.Script); ok {
 			in.pool.Add(t, seen.Points)
 			in.pool.AddCuts(t, seen.LongWrites)
@@ -266,8 +266,8 @@ func (rn *runner) pointsOf(p check.Plan, s script) (seen session.Interruption, o
 	return seen, false
 }
 
-// try runs one fault, and reports whether it could be judged.
-func (in injector) try(t faultpool.Trial) (isJudged bool) {
+// tryFault runs one fault, and reports whether it could be judged.
+func (in injector) tryFault(t faultpool.Trial) (isJudged bool) {
 	c := in.planOf(t).Check()
 	if !c.Fits(t.Script) || t.Script.Commands() == 0 {
 		return false
@@ -288,12 +288,12 @@ func (in injector) try(t faultpool.Trial) (isJudged bool) {
 
 // tryCheck is try for one value of NoSnapshotRestoreOnStart. It also reports whether that value mattered.
 func (in injector) tryCheck(t faultpool.Trial, c *check.Check) (isJudged, hasOtherStart bool) {
-	in.with(t.Log, func() {
+	in.withLog(t.Log, func() {
 		base, other := in.runsOf(c, t.Script, nil)
 		found := in.compare(c, t.Script, base, other)
 		isJudged = !in.isAbandoned() && other.unjudged == "" && len(other.Interruptions) > 0
 		hasOtherStart = dependsOnSkipOption(c, other)
-		in.count(t, other)
+		in.countFaults(t, other)
 		in.noteMapping(other)
 		in.reportAll(found)
 
@@ -306,8 +306,8 @@ func (in injector) tryCheck(t faultpool.Trial, c *check.Check) (isJudged, hasOth
 	return isJudged, hasOtherStart
 }
 
-// count enters the faults of a trial's run into the tally, if it was judged.
-func (in injector) count(t faultpool.Trial, run *result) {
+// countFaults enters the faults of a trial's run into the tally, if it was judged.
+func (in injector) countFaults(t faultpool.Trial, run *runResult) {
 	s := in.search
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -342,6 +342,6 @@ func (in injector) recheck(s script) {
 	in.host.Stop()
 	if plain := in.play(s, check.Uninterrupted); plain.failure == nil {
 		in.runStages(s, plain)
-		in.examine(check.TwoRestarts, fsmlog.Placed(s.Entries, fsmlog.Places{Snapshot: len(s.Entries), Lagging: s.Late}), nil)
+		in.runCheck(check.TwoRestarts, fsmlog.Placed(s.Entries, fsmlog.Places{Snapshot: len(s.Entries), Lagging: s.Late}), nil)
 	}
 }

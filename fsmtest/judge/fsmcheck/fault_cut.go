@@ -18,7 +18,7 @@ func (in injector) nextTrial(left int) (t faultpool.Trial, ok bool) {
 }
 
 // noteMapping adds a caveat if the machine can change a file without a system call. Kills fall only at those calls.
-func (rn *runner) noteMapping(run *result) {
+func (rn *runner) noteMapping(run *runResult) {
 	if run != nil && run.hasFault() && rn.host.MapsFile() {
 		rn.ledger.caveat("no kill fell between writes to a mapped file")
 	}

@@ -13,10 +13,10 @@ import (
 )
 
 // hasFault reports whether the process was killed in the run, or a write has failed.
-func (r *result) hasFault() bool { return len(r.Interruptions) > 0 && r.Interruptions[0].IsFault() }
+func (r *runResult) hasFault() bool { return len(r.Interruptions) > 0 && r.Interruptions[0].IsFault() }
 
 // failsWrite reports whether the run is meant to fail one.
-func (r *result) failsWrite() bool {
+func (r *runResult) failsWrite() bool {
 	return slices.ContainsFunc(r.ops, func(op session.Op) bool {
 		interrupt, _ := op.(session.Interrupt)
 		return interrupt.By == session.FailWrite
@@ -25,7 +25,7 @@ func (r *result) failsWrite() bool {
 
 // blameFault returns the new findings that are due to the fault and to the user's code, with their final severity.
 func (c *comparison) blameFault(found []*finding) []*finding {
-	if found = c.ledger.unknown(found); len(found) == 0 || !c.other.hasFault() {
+	if found = c.ledger.unreported(found); len(found) == 0 || !c.other.hasFault() {
 		return nil
 	}
 	if c.check.Plan.FailsWrite {
@@ -36,11 +36,11 @@ func (c *comparison) blameFault(found []*finding) []*finding {
 	uncut := sync.OnceValue(c.runUncut)
 	for _, f := range found {
 		var removal string
-		f.severity = min(f.severity, c.weigh(f, evidence{
+		f.severity = min(f.severity, c.faultCeiling(f, evidence{
 			policy.InTestFile:       func() bool { return c.other.hasInterruption(session.Interruption.IsInTestFile) },
 			policy.StoreFailsToOpen: func() bool { return f.failsToStart() && c.other.hasInterruption(opensStore) },
-			policy.FailsWhenClean:   func() bool { return controls().isBroken },
-			policy.DiffersWhenClean: func() bool { return slices.ContainsFunc(controls().found, f.sameKind) },
+			policy.FailsWhenClean:   func() bool { return controls().fails },
+			policy.DiffersWhenClean: func() bool { return slices.ContainsFunc(controls().found, f.matches) },
 			policy.DeniedInRecovery: func() bool { return !slices.Contains(controls().denied, c.other.DeniedAfterInit) },
 
 			policy.OpensStore:     func() bool { return c.other.hasInterruption(opensStore) },
@@ -48,14 +48,14 @@ func (c *comparison) blameFault(found []*finding) []*finding {
 			policy.RestoreRepairs: repairs,
 			policy.DoubtfulStart:  c.hasDoubtfulStart,
 			policy.NeedsCutInStore: func() bool {
-				return c.other.hasInterruption(cutsStore) && !slices.ContainsFunc(uncut().found, f.sameKind)
+				return c.other.hasInterruption(cutsStore) && !slices.ContainsFunc(uncut().found, f.matches)
 			},
 			policy.CleanupRemovesFiles: func() bool {
 				removal = c.removalInCleanup()
 				return removal != ""
 			},
 		}))
-		f.excuse += removal
+		f.whyOnlyWarns += removal
 	}
 
 	if c.isAbandoned() {
@@ -72,8 +72,8 @@ var unjudgedFaults = map[policy.Fact]string{
 	policy.DeniedInRecovery: "the sandbox denied an action of the recovery",
 }
 
-// faultExcuses has finding.excuse for each fact that leaves only a warning.
-var faultExcuses = map[policy.Fact]string{
+// whyFaultOnlyWarns has finding.excuse for each fact that leaves only a warning.
+var whyFaultOnlyWarns = map[policy.Fact]string{
 	policy.OpensStore:   "The store was in its own Open, so this may be a defect of the store.",
 	policy.Inconclusive: "This only warns, since the machine may be waiting, or unreadable only to Lockstep.",
 	policy.NeedsCutInStore: "This only warns, since it needs a part of one of the store's own writes. The store may not " +
@@ -85,8 +85,8 @@ var faultExcuses = map[policy.Fact]string{
 		"server. To make this a violation, let it only close the machine.",
 }
 
-// weigh returns the worst severity of f, and notes the excuse that has limited it.
-func (c *comparison) weigh(f *finding, excuses evidence) policy.Severity {
+// faultCeiling returns the worst severity of f, and notes the excuse that has limited it.
+func (c *comparison) faultCeiling(f *finding, excuses evidence) policy.Severity {
 	var decisive policy.Fact
 	for fact, holds := range excuses {
 		excuses[fact] = func() bool {
@@ -98,20 +98,20 @@ func (c *comparison) weigh(f *finding, excuses evidence) policy.Severity {
 	}
 	worst := c.classify(policy.Fault, f.facts(), excuses)
 
-	f.excuse = faultExcuses[decisive]
+	f.whyOnlyWarns = whyFaultOnlyWarns[decisive]
 	if decisive == policy.NeedsCutInStore { // the store's defect must not stand for one of the user's
 		ofStore := *f.check
 		ofStore.IsOneDefect = false
 		f.check = &ofStore
 	}
-	if reason, ok := unjudgedFaults[decisive]; ok && c.repeated == nil {
+	if reason, ok := unjudgedFaults[decisive]; ok && c.confirming == nil {
 		c.other.unjudged = decisive
 		c.ledger.caveat("some crashes or failing writes were not judged, since " + reason)
 	}
 	return worst
 }
 
-func (r *result) hasInterruption(is func(session.Interruption) bool) bool {
+func (r *runResult) hasInterruption(is func(session.Interruption) bool) bool {
 	return slices.ContainsFunc(r.Interruptions, is)
 }
 
@@ -139,16 +139,16 @@ func (c *comparison) locateWrite() {
 	}
 }
 
-// control is the outcome of runs that replace the other run of a comparison.
-type control struct {
+// controlOutcome is the outcome of runs that replace the other run of a comparison.
+type controlOutcome struct {
 	found []*finding
-	// isBroken is set after a failure or a violation, either of which ends a comparison early.
-	isBroken bool
+	// fails is set after a failure or a violation, either of which ends a comparison early.
+	fails bool
 	// denied has the values of DeniedAfterInit with which the machine works.
 	denied []string
 }
 
-func (c *comparison) runInstead(runs ...*check.Run) (out control) {
+func (c *comparison) runInstead(runs ...*check.Run) (out controlOutcome) {
 	out.denied = []string{"", c.base.DeniedAfterInit}
 	for _, r := range runs {
 		run := c.play(c.script, r)
@@ -158,17 +158,17 @@ func (c *comparison) runInstead(runs ...*check.Run) (out control) {
 
 		hasFailed := !run.isComplete() || run.failure != nil && c.base.failure == nil
 		isWorst := func(f *finding) bool { return f.severity == c.ceiling() }
-		if out.isBroken = hasFailed || slices.ContainsFunc(out.found, isWorst); out.isBroken {
+		if out.fails = hasFailed || slices.ContainsFunc(out.found, isWorst); out.fails {
 			break
 		}
 	}
 	return out
 }
 
-func (c *comparison) runControls() control { return c.runInstead(c.check.Plan.Controls()...) }
+func (c *comparison) runControls() controlOutcome { return c.runInstead(c.check.Plan.Controls()...) }
 
 // runUncut repeats the fault without its cut, so that no part of the write happens.
-func (c *comparison) runUncut() control {
+func (c *comparison) runUncut() controlOutcome {
 	p := *c.check.Plan
 	p.PageEnd = 0
 	return c.runInstead(p.Check().Other)
@@ -208,5 +208,5 @@ func (rn *runner) restartsAsNew(s script) bool {
 	s.Cut = len(s.Entries)
 	state := rn.play(s, check.AtCut(session.Restart{})).Cut
 	isLeft := func(d image.Difference) bool { return !rn.noise.has(d) }
-	return state != nil && !slices.ContainsFunc(image.Distinct(rn.empty.Image, state), isLeft) && !rn.restartsWithData(s)
+	return state != nil && !slices.ContainsFunc(image.Distinct(rn.emptyState.Image, state), isLeft) && !rn.restartsWithData(s)
 }

@@ -27,7 +27,7 @@ const (
 )
 
 // repeatedLengths has the lengths that are tried in turn.
-var repeatedLengths = []int{longestFaulted / 16, longestFaulted / 4, longestFaulted}
+var repeatedLengths = []int{maxEntriesBeforeFault / 16, maxEntriesBeforeFault / 4, maxEntriesBeforeFault}
 
 // uncutJournals returns the files to which some calls have added small records without crossing the end of a page.
 func uncutJournals(calls []session.Interruption) (files []string) {
@@ -95,11 +95,11 @@ func (in injector) listRepeated(log *faultpool.Log, journals []string) {
 	listed := len(log.Entries)
 
 	for _, n := range repeatedLengths {
-		if n <= listed || !slices.ContainsFunc(journals, needsMore) || !in.search.faults.goesOn() {
+		if n <= listed || !slices.ContainsFunc(journals, needsMore) || !in.search.faults.mayContinue() {
 			continue
 		}
 
-		long, began := repeated(log, n), time.Now()
+		long, began := repeatedLog(log, n), time.Now()
 		calls, isComplete := in.callsOfRepeated(long)
 		for ; listed < len(calls); listed++ {
 			for _, w := range calls[listed].LongWrites {
@@ -124,11 +124,11 @@ func (in injector) listRepeated(log *faultpool.Log, journals []string) {
 // callsOfRepeated returns what each entry of a repeated log has done. The machine may refuse a repeat in any way, or
 // wait for its server. The calls before that still count.
 func (in injector) callsOfRepeated(long *faultpool.Log) (calls []session.Interruption, isComplete bool) {
-	var run *result
-	in.with(long, func() {
-		in.acceptsEntries = false
-		in.whileWaiting(untilBlocked, func() { run = in.play(long.Script, check.EachEntry(1)) })
-		in.resume()
+	var run *runResult
+	in.withLog(long, func() {
+		in.entriesKnownGood = false
+		in.withHangPolicy(untilBlocked, func() { run = in.play(long.Script, check.EachEntry(1)) })
+		in.clearAbandoned()
 	})
 
 	switch {
@@ -140,8 +140,8 @@ func (in injector) callsOfRepeated(long *faultpool.Log) (calls []session.Interru
 	return run.Interruptions, true
 }
 
-// repeated returns a log of n entries, in which the commands of another follow again and again.
-func repeated(log *faultpool.Log, n int) *faultpool.Log {
+// repeatedLog returns a log of n entries, in which the commands of another follow again and again.
+func repeatedLog(log *faultpool.Log, n int) *faultpool.Log {
 	long := &faultpool.Log{Name: log.Name, Clock: log.Clock, Kinds: slices.Clone(log.Kinds)}
 	long.Entries = slices.Clone(log.Entries)
 	for i := 0; len(long.Entries) < n && log.Commands() > 0; i = (i + 1) % len(log.Entries) {

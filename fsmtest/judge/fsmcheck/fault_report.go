@@ -65,7 +65,7 @@ func (j *judge) simplifyFault(f *finding, until time.Time) *finding {
 		if isSame || time.Now().After(until) {
 			continue
 		}
-		if next := j.repeat(f.withPlan(p), s); !j.resume() && next != nil {
+		if next := j.repeat(f.withPlan(p), s); !j.clearAbandoned() && next != nil {
 			f = next
 		}
 	}
@@ -77,10 +77,10 @@ func (j *judge) simplifyFault(f *finding, until time.Time) *finding {
 // the check's only report, so the search is undecided instead.
 func (j *judge) warnUnconfirmed(f *finding) {
 	switch {
-	case len(j.ledger.unknown([]*finding{f})) == 0: // another job was faster
+	case len(j.ledger.unreported([]*finding{f})) == 0: // another job was faster
 	case isViolation(f) && !f.check.IsOneDefect:
 		f.severity = policy.Warning
-		f.excuse = "This did not recur, so it depends on the timing of goroutines."
+		f.whyOnlyWarns = "This did not recur, so it depends on the timing of goroutines."
 		j.ledger.add(f, narrator{j.runner}.describe(f))
 	default:
 		j.ledger.addUnconfirmed(f, narrator{j.runner}.headline(f))
@@ -91,7 +91,7 @@ func (j *judge) warnUnconfirmed(f *finding) {
 // on: an interrupted call has none.
 func (f *finding) shownReply(at int) *image.Image {
 	run := f.base
-	if p := f.check.Plan; p != nil && f.contrastAt(at) == "" {
+	if p := f.check.Plan; p != nil && f.otherOutcomeAt(at) == "" {
 		isInterrupted := p.In == check.InApply && at >= f.script.Late-max(1, p.Batch)
 		if isInterrupted || at >= f.script.Late {
 			run = f.other
@@ -127,8 +127,8 @@ func (f *finding) faultAdvice() []string {
 
 	switch {
 	case isViolation(f):
-	case f.excuse != "":
-		advice = append(advice, f.excuse)
+	case f.whyOnlyWarns != "":
+		advice = append(advice, f.whyOnlyWarns)
 	case f.failure == nil && !f.check.Plan.FailsWrite:
 		advice = append(advice, "No reply and no restored state showed it, so it may only be a trace of the crash.")
 	}

@@ -15,7 +15,7 @@ type memoryField struct {
 	// name is its declaration.
 	name string
 	// shape is the narrowest that describes it. A directive with any of fits accepts it.
-	shape, fits accept.Shapes
+	shape, acceptedBy accept.Shapes
 	// isData is set unless it is a number, a flag or a time that snapshots are not known to hold.
 	isData bool
 }
@@ -43,7 +43,7 @@ func fieldWith(wide accept.Shapes, d image.Difference) memoryField {
 	} else if change.IsEmpty {
 		f.shape = accept.Empty
 	}
-	f.fits = f.shape | wide
+	f.acceptedBy = f.shape | wide
 	return f
 }
 
@@ -51,7 +51,7 @@ func fieldWith(wide accept.Shapes, d image.Difference) memoryField {
 func fieldOfTwins(d image.Difference) memoryField {
 	f := fieldWith(accept.Changed, d)
 	if f.shape == accept.Empty {
-		f.shape, f.fits = accept.Changed, accept.Changed
+		f.shape, f.acceptedBy = accept.Changed, accept.Changed
 	}
 	return f
 }
@@ -59,17 +59,17 @@ func fieldOfTwins(d image.Difference) memoryField {
 // MemoryNameOf returns the name by which a directive with shapes accepts nondeterminism in memory.
 func MemoryNameOf(c accept.Check, d image.Difference) accept.Finding {
 	f := fieldOfTwins(d)
-	return accept.Finding{Check: c, Subject: f.name, Shapes: f.fits}
+	return accept.Finding{Check: c, Subject: f.name, Shapes: f.acceptedBy}
 }
 
 // fieldAt describes a difference of the comparison.
-func (c *comparison) fieldAt(at where, d image.Difference) (f memoryField) {
+func (c *comparison) fieldAt(at comparedPart, d image.Difference) (f memoryField) {
 	switch {
 	case c.check.Stage != check.Snapshots:
 		f = fieldOfTwins(d)
-	case at == inFinalMemory && c.cutDiffers:
+	case at == inMemoryAtEnd && c.cutDiffers:
 		f = fieldWith(accept.Changed, d)
-		f.fits |= accept.Wide
+		f.acceptedBy |= accept.Wide
 	case c.check.Overwrites:
 		f = fieldWith(accept.Kept, d)
 	default:
@@ -85,9 +85,9 @@ func (c *comparison) fieldAt(at where, d image.Difference) (f memoryField) {
 func (c *comparison) followsFromCut(f *finding) bool {
 	isCause := func(g *finding) bool {
 		isAround := len(g.area) <= len(f.area) && areNested(g.area, f.area)
-		return isAround && g.where == inMemory && g.field.shape&accept.Wide != 0
+		return isAround && g.where == inMemoryAtCut && g.field.shape&accept.Wide != 0
 	}
-	return c.check.Stage == check.Snapshots && f.where == inFinalMemory && slices.ContainsFunc(c.suspects, isCause)
+	return c.check.Stage == check.Snapshots && f.where == inMemoryAtEnd && slices.ContainsFunc(c.suspects, isCause)
 }
 
 // isCoveredBy reports whether some lines with shapes cover f, or its cause. The table and the owner's directives are
@@ -99,7 +99,7 @@ func (f *finding) isCoveredBy(covers func(accept.Finding) bool) bool {
 
 	own := f.check.Accept
 	return slices.ContainsFunc(append([]accept.Check{own}, policy.Causes(own)...), func(c accept.Check) bool {
-		name := accept.Finding{Check: c, Subject: f.field.name, Shapes: f.field.fits}
+		name := accept.Finding{Check: c, Subject: f.field.name, Shapes: f.field.acceptedBy}
 		switch {
 		case f.severity == policy.Warning: // the owner knows that the field differs
 			name.Shapes = accept.AnyShape

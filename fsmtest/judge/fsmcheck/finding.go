@@ -18,15 +18,15 @@ type finding struct {
 	check  *check.Check
 	script script
 	// base and other are the two runs. other is nil if the check has none.
-	base, other *result
+	base, other *runResult
 	severity    policy.Severity
 	// area names the place without keys: a field, a table, the replies, or the method that has failed.
 	area string
 
-	where       where
+	where       comparedPart
 	differences []image.Difference
-	// reply is the position of the entry whose replies differ.
-	reply int
+	// replyAt is the position of the entry whose replies differ.
+	replyAt int
 	// field is zero unless the differences are in memory.
 	field memoryField
 	// suspects has the differences in memory that came first in these runs, also those whose shapes are accepted.
@@ -35,19 +35,19 @@ type finding struct {
 	isAccepted bool
 
 	failure *session.Failure
-	// resaved, unless it is nil, is the run that has failed to restore a last snapshot.
-	resaved *result
+	// failedRestore, unless it is nil, is the run that has failed to restore a last snapshot.
+	failedRestore *runResult
 	// isOvertaken is set for a panic at an entry that would have succeeded after the first succeedsAfter entries.
 	isOvertaken   bool
 	succeedsAfter int
-	// isOfGuess is set once policy.GuessedPayload is known to hold.
-	isOfGuess bool
+	// isDueToGuess is set once policy.GuessedPayload is known to hold.
+	isDueToGuess bool
 
-	// excuse is a sentence that says why the finding of a fault only warns, or "".
-	excuse string
+	// whyOnlyWarns is a sentence that says why the finding of a fault only warns, or "".
+	whyOnlyWarns string
 
-	// isByChance is set if it has recurred, but plain runs show the difference too, now and then.
-	isByChance bool
+	// baseAlsoDiffers is set if it has recurred, but plain runs show the difference too, now and then.
+	baseAlsoDiffers bool
 
 	// related has the other findings of this severity in the same runs, once it has recurred.
 	related []*finding
@@ -55,15 +55,15 @@ type finding struct {
 	shrunkFrom int
 }
 
-// where is the part of two runs that differs, in the order of their comparison.
-type where int
+// comparedPart is the part of two runs that differs, in the order of their comparison.
+type comparedPart int
 
 const (
-	inMemory where = iota // at the script's cut
+	inMemoryAtCut comparedPart = iota // at the script's cut
 	inReplies
-	inFinalMemory
-	inSnapshot // in the states that the last snapshots restore
-	inBytes    // only in the bytes of those
+	inMemoryAtEnd
+	inRestoredState // in the states that the last snapshots restore
+	inSnapshotBytes // only in the bytes of those
 )
 
 // repliesArea and bytesArea cannot be the names of fields.
@@ -71,13 +71,13 @@ const repliesArea, bytesArea = "its replies", "its next snapshot"
 
 func isViolation(f *finding) bool { return f.severity == policy.Violation }
 
-func isRow(f *finding) bool { return f.severity == policy.Deferred && f.field.name != "" }
+func isFieldDiff(f *finding) bool { return f.severity == policy.Deferred && f.field.name != "" }
 
-// isRowOfData reports whether f is a row that weighs as much as a violation in the choice between a pass and no verdict.
-func isRowOfData(f *finding) bool { return isRow(f) && f.field.isData }
+// isDataFieldDiff reports whether f is a row that weighs as much as a violation in the choice between a pass and no verdict.
+func isDataFieldDiff(f *finding) bool { return isFieldDiff(f) && f.field.isData }
 
-func (f *finding) sameKind(other *finding) bool {
-	return f.area == other.area && f.severity == other.severity && (!isRow(f) || f.field == other.field)
+func (f *finding) matches(other *finding) bool {
+	return f.area == other.area && f.severity == other.severity && (!isFieldDiff(f) || f.field == other.field)
 }
 
 // areas returns the places of f and of its related findings.
@@ -119,17 +119,17 @@ func (f *finding) isPanicOfEntry() bool {
 // facts describes f for the policy, once it has a severity.
 func (f *finding) facts() policy.Facts {
 	isStored := slices.ContainsFunc(f.differences, image.Difference.IsData)
-	isVisible := f.failure != nil || f.where == inReplies || f.where == inSnapshot || isStored
+	isVisible := f.failure != nil || f.where == inReplies || f.where == inRestoredState || isStored
 
 	// A goroutine of the server that has changed memory once has changed all that follows too.
 	isVisible = isVisible && !slices.ContainsFunc(f.suspects, func(g *finding) bool {
-		return isRowOfData(g) && !g.isAccepted && g.where < f.where
+		return isDataFieldDiff(g) && !g.isAccepted && g.where < f.where
 	})
 	return policy.Facts{
 		policy.IsFailure:         f.failure != nil,
 		policy.IsWarning:         f.severity == policy.Warning,
-		policy.IsViolation:       isViolation(f) || isRowOfData(f),
-		policy.Visible:           isVisible,
+		policy.IsViolation:       isViolation(f) || isDataFieldDiff(f),
+		policy.ShowsInOutput:     isVisible,
 		policy.Advisory:          f.check.Has(policy.Advisory) || f.check.IfStuck != "",
 		policy.DroppedCloseError: f.failure.Is(session.DroppedCloseError),
 	}
@@ -168,7 +168,7 @@ func (f *finding) key() defectKey {
 // keyIn returns the key that the area of f has in the check with a name. A field's data have one key, whether
 // memory or a snapshot shows them.
 func (f *finding) keyIn(name string) defectKey {
-	if isRowOfData(f) {
+	if isDataFieldDiff(f) {
 		return defectKey{severity: policy.Violation, check: name, area: f.area}
 	}
 	return defectKey{severity: f.severity, check: name, area: f.area}

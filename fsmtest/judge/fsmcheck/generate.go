@@ -34,14 +34,14 @@ func (g *generatedLogs) isReady() bool {
 
 // next returns a job without a log. propose completes it, and corrects its steps.
 func (g *generatedLogs) next() (j job, steps int, ok bool) {
-	number := g.search.schedule.Begun(schedule.Generated)
+	number := g.search.schedule.JobsBegun(schedule.Generated)
 	return job{source: schedule.Generated, number: number, name: "a generated log"}, walk.UsualSteps, true
 }
 
 func (g *generatedLogs) run(j *judge, next job) error {
-	j.take(next)
-	x := j.exploring(j.hasProperties())
-	if err := g.propose(j.runner, x, next.laterRandom(j.options.Seed)); err != nil {
+	j.startJob(next)
+	x := j.ensureExplorer(j.hasProperties())
+	if err := g.propose(j.runner, x, next.runRandom(j.options.Seed)); err != nil {
 		return err
 	}
 
@@ -88,9 +88,9 @@ func (g *generatedLogs) noteFullChecks(took time.Duration) {
 	g.search.update(func() { g.quickestChecks = min(cmp.Or(g.quickestChecks, took), took) })
 }
 
-// excuse makes a caveat of a lost log, unless the search has nothing else to judge. It reports whether it has. The
+// tolerateLoss makes a caveat of a lost log, unless the search has nothing else to judge. It reports whether it has. The
 // server may never send what has ended a generated log. The caller holds the lock.
-func (g *generatedLogs) excuse(j job, a *abandonment) bool {
+func (g *generatedLogs) tolerateLoss(j job, a *abandonment) bool {
 	s := g.search
 	isExpected := j.proposal.IsFailure && s.frontier.HasWaypoints()
 	hasOtherLogs := s.tally.stats.Judged > 0 || len(s.inputs.Given) > 0 || s.given.awaitsRecording
@@ -112,8 +112,8 @@ func (g *generatedLogs) caveats() []string {
 	return g.search.frontier.Caveats()
 }
 
-// whyNone returns Result.NotGenerated. All jobs have ended.
-func (g *generatedLogs) whyNone() string {
+// whyNotGenerated returns Result.NotGenerated. All jobs have ended.
+func (g *generatedLogs) whyNotGenerated() string {
 	switch s := g.search; {
 	case !s.options.hasWalks(), !s.program.CanGenerate(), s.tally.hasGeneratedEntry, s.ledger.isDecided():
 		return ""
@@ -125,23 +125,23 @@ func (g *generatedLogs) whyNone() string {
 	return "each command was either one of the recorded ones, or could not be applied"
 }
 
-// suspects is the source of the generated logs that are judged beyond the budget.
-type suspects struct{ *generatedLogs }
+// suspectLogs is the source of the generated logs that are judged beyond the budget.
+type suspectLogs struct{ *generatedLogs }
 
-func (s suspects) isReady() bool { return s.search.frontier.CanPromote() }
+func (s suspectLogs) isReady() bool { return s.search.frontier.CanPromote() }
 
-func (s suspects) next() (j job, steps int, ok bool) {
+func (s suspectLogs) next() (j job, steps int, ok bool) {
 	j, steps, _ = s.generatedLogs.next()
 	return j, steps, s.search.frontier.Promote()
 }
 
-// exploring returns the runner's explorer, which it creates at first.
-func (rn *runner) exploring(judgesProperties bool) *walk.Explorer {
+// ensureExplorer returns the runner's explorer, which it creates at first.
+func (rn *runner) ensureExplorer(judgesProperties bool) *walk.Explorer {
 	if rn.explorer == nil {
 		rn.explorer = walk.NewExplorer(walk.Config{Job: walker{rn}, Host: &rn.host,
 			Frontier: rn.search.frontier, Inputs: rn.inputs, Mixer: rn.search.mixer,
 			BriefWait: untilBlocked.limit(), CountsWork: rn.options.Steps > 0, FailOnPanics: rn.options.FailOnPanics,
-			JudgesProperties: judgesProperties, HasAtRest: len(rn.facts.AtRest) > 0})
+			JudgesProperties: judgesProperties, HasAtRest: len(rn.machine.AtRest) > 0})
 	}
 	return rn.explorer
 }
@@ -151,19 +151,19 @@ type walker struct{ *runner }
 
 func (w walker) Begin(clock time.Time) *session.Session {
 	w.job.clock = clock
-	w.acceptsEntries = false
+	w.entriesKnownGood = false
 	w.host.Recycle()
-	return w.begin(&result{covers: true})
+	return w.beginSession(&runResult{covers: true})
 }
 
 // End loses no log: afterwards, the runner is abandoned only if the search cannot go on.
 func (w walker) End(s *session.Session, ops []session.Op, failure *session.Failure) {
-	w.finish(&result{ops: ops, failure: failure}, s)
-	w.resume()
+	w.endSession(&runResult{ops: ops, failure: failure}, s)
+	w.clearAbandoned()
 }
 
 func (w walker) IsAbandoned() bool  { return w.isAbandoned() }
-func (w walker) IsOver() bool       { return w.ledger.isDecided() || w.search.isOver(w.job) }
+func (w walker) IsOver() bool       { return w.ledger.isDecided() || w.search.isOutOfTime(w.job) }
 func (w walker) Caveat(text string) { w.ledger.caveat(text) }
 
 func (w walker) LacksKinds() (lacks bool) {

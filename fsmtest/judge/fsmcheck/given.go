@@ -18,14 +18,14 @@ type givenLogs struct {
 	// awaitsRecording is set until Options.Recording has delivered.
 	awaitsRecording bool
 	// lost counts the logs that could not be judged, and cut those that the end of the search has cut short.
-	lost, cut int
+	lost, unfinished int
 }
 
 func (g *givenLogs) isReady() bool { return g.search.tally.stats.Reached < len(g.search.inputs.Given) }
 
 func (g *givenLogs) next() (j job, steps int, ok bool) {
 	s := g.search
-	number, random := s.nextRecorded()
+	number, random := s.nextGivenOrMix()
 	j = givenJob(s.inputs.Given[s.tally.stats.Reached], random)
 	j.number = number
 	s.tally.stats.Reached++
@@ -58,7 +58,7 @@ func givenJob(log fsmlog.Log, random *rand.Rand) job {
 }
 
 func (g *givenLogs) run(j *judge, next job) error {
-	j.take(next)
+	j.startJob(next)
 	return j.judgeLog()
 }
 

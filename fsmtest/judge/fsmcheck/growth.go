@@ -26,25 +26,25 @@ const (
 
 	// maxSeeds limits the commands that are tried, and maxGrowers those that grow a state.
 	maxSeeds, maxGrowers = 24, 4
-	// probes is the number of commands by which a try shows that each adds an element.
-	probes = 6
+	// trialCopies is the number of commands by which a try shows that each adds an element.
+	trialCopies = 6
 	// longestTail limits the commands that meet the large state.
 	longestTail = 16
 )
 
-// seed is a command that has succeeded, in its log.
-type seed struct {
+// growthSeed is a command that has succeeded, in its log.
+type growthSeed struct {
 	entries []entry
 	at      int
 	clock   time.Time
 	kind    string
-	// isOfWalk is set if the log is generated.
-	isOfWalk bool
+	// isGenerated is set if the log is generated.
+	isGenerated bool
 }
 
 // grower is a seed with the function that gives its nth copy.
 type grower struct {
-	seed
+	growthSeed
 	copyOf func(n int) []byte
 	// collections has the paths of the collections that the copies grow.
 	collections []string
@@ -54,7 +54,7 @@ type grower struct {
 type largeStates struct {
 	search *search
 	// seeds are the commands that may grow a state. They do not change once the job has begun.
-	seeds    []seed
+	seeds    []growthSeed
 	hasBegun bool
 }
 
@@ -78,7 +78,7 @@ func (ls *largeStates) caveats() []string {
 
 // addSeeds keeps the earliest commands of each kind that have succeeded. One of a kind may be unable to grow anything,
 // so the logs take turns. The caller holds the lock.
-func (ls *largeStates) addSeeds(j job, s script, run *result) {
+func (ls *largeStates) addSeeds(j job, s script, run *runResult) {
 	if ls.hasBegun {
 		return
 	}
@@ -94,22 +94,22 @@ func (ls *largeStates) addSeeds(j job, s script, run *result) {
 		}
 
 		seen[kind] = true
-		ls.seeds = withSeed(ls.seeds, seed{entries: s.Entries, at: i, clock: j.clock, kind: kind,
-			isOfWalk: j.isGenerated()})
+		ls.seeds = withSeed(ls.seeds, growthSeed{entries: s.Entries, at: i, clock: j.clock, kind: kind,
+			isGenerated: j.isGenerated()})
 	}
 }
 
 // withSeed returns a new list with another seed, if there is room. The seeds of walks give way to the others,
 // whose findings need no generated entry.
-func withSeed(seeds []seed, next seed) (kept []seed) {
+func withSeed(seeds []growthSeed, next growthSeed) (kept []growthSeed) {
 	const perKind = 2
-	at := slices.IndexFunc(seeds, func(s seed) bool { return s.isOfWalk })
-	if at < 0 || next.isOfWalk {
+	at := slices.IndexFunc(seeds, func(s growthSeed) bool { return s.isGenerated })
+	if at < 0 || next.isGenerated {
 		at = len(seeds)
 	}
 
 	counts := map[string]int{}
-	for _, s := range slices.Concat(seeds[:at], []seed{next}, seeds[at:]) {
+	for _, s := range slices.Concat(seeds[:at], []growthSeed{next}, seeds[at:]) {
 		if counts[s.kind]++; counts[s.kind] <= perKind && len(kept) < maxSeeds {
 			kept = append(kept, s)
 		}
@@ -143,7 +143,7 @@ func (g *grower) script(n, tail int) script {
 type growth struct{ *judge }
 
 // judgeAll judges a large state of each collection that a command can grow.
-func (gr growth) judgeAll(j job, seeds []seed) error {
+func (gr growth) judgeAll(j job, seeds []growthSeed) error {
 	size := largestGrowth
 	if steps := gr.options.Steps; steps > 0 {
 		size = int(min(largestGrowth, growthPerStep*min(steps, largestGrowth)))
@@ -163,7 +163,7 @@ func (gr growth) judgeAll(j job, seeds []seed) error {
 		if gr.abandoned.is(sharedProcessCrashed) {
 			gr.ledger.undecided("in a large state, and after other machines, " + gr.abandoned.reason)
 		}
-		if a := gr.abandoned; gr.resume() {
+		if a := gr.abandoned; gr.clearAbandoned() {
 			gr.ledger.caveat("a large state could not be judged: " + a.reason)
 		}
 		if gr.isDone() {
@@ -182,7 +182,7 @@ func (gr growth) judgeAll(j job, seeds []seed) error {
 }
 
 // findGrowers returns commands that grow different collections. Those that grow the most come first.
-func (gr growth) findGrowers(seeds []seed) (growers []*grower) {
+func (gr growth) findGrowers(seeds []growthSeed) (growers []*grower) {
 	var all []*grower
 	for _, s := range seeds {
 		if gr.mayBeginCheck() {
@@ -205,7 +205,7 @@ func (gr growth) findGrowers(seeds []seed) (growers []*grower) {
 }
 
 // bestGrower tries the seed itself, as for a queue, and then its renamings.
-func (gr growth) bestGrower(s seed) *grower {
+func (gr growth) bestGrower(s growthSeed) *grower {
 	data := s.entries[s.at].Data
 	copies := []func(int) []byte{func(int) []byte { return data }}
 	if gr.program.Renamings != nil {
@@ -213,12 +213,12 @@ func (gr growth) bestGrower(s seed) *grower {
 	}
 
 	gr.job.clock = s.clock
-	best := &grower{seed: s}
+	best := &grower{growthSeed: s}
 	before := gr.sizesAfter(best.script(0, 0))
 	for _, copyOf := range copies {
-		g := &grower{seed: s, copyOf: copyOf}
-		for path, n := range gr.sizesAfter(g.script(probes, 0)) {
-			if before != nil && n >= before[path]+probes-1 {
+		g := &grower{growthSeed: s, copyOf: copyOf}
+		for path, n := range gr.sizesAfter(g.script(trialCopies, 0)) {
+			if before != nil && n >= before[path]+trialCopies-1 {
 				g.collections = append(g.collections, path)
 			}
 		}
@@ -233,7 +233,7 @@ func (gr growth) bestGrower(s seed) *grower {
 // that cannot be read, the bytes of the snapshot stand in. It returns nil after a failure.
 func (gr growth) sizesAfter(s script) map[string]int {
 	run := gr.play(s, check.Uninterrupted)
-	if gr.resume() || !run.isComplete() {
+	if gr.clearAbandoned() || !run.isComplete() {
 		return nil
 	}
 
@@ -252,7 +252,7 @@ func (gr growth) sizesAfter(s script) map[string]int {
 // grow judges the largest state up to a size that the machine reaches quickly. Its time may grow with the square.
 func (gr growth) grow(g *grower, size int) {
 	var s script
-	var base *result
+	var base *runResult
 	reached, obstacle := 0, "the machine is too slow for more"
 	for _, n := range []int{size / (growthStep * growthStep), size / growthStep, size} {
 		if !gr.mayBeginCheck() {
@@ -260,12 +260,12 @@ func (gr growth) grow(g *grower, size int) {
 		}
 
 		began, next := time.Now(), g.script(n, longestTail)
-		gr.acceptsEntries = false
+		gr.entriesKnownGood = false
 		run := gr.play(next, check.Uninterrupted)
 		if run.failure != nil && !gr.isAbandoned() {
-			gr.examine(check.Plain, next, run)
+			gr.runCheck(check.Plain, next, run)
 		}
-		if a := gr.abandoned; gr.resume() || !run.isComplete() {
+		if a := gr.abandoned; gr.clearAbandoned() || !run.isComplete() {
 			obstacle = cmp.Or(a, &abandonment{reason: "a call failed in a larger one"}).reason
 			break
 		}
@@ -280,7 +280,7 @@ func (gr growth) grow(g *grower, size int) {
 		gr.ledger.caveat(fmt.Sprintf("a large state had only %s (%s)", display.Count(uint64(reached), "entry"), obstacle))
 	}
 	if base != nil {
-		gr.acceptsEntries = true
+		gr.entriesKnownGood = true
 		gr.runStages(s, base)
 	}
 }

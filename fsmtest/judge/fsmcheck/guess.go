@@ -56,7 +56,7 @@ func (c *comparison) failsRoundTrip(entries []entry, f *finding) bool {
 	ops := slices.Concat(check.Ops{session.Open{}}, s.Apply(0, len(entries)),
 		check.Ops{session.Snapshot{}, session.Open{}, session.Restore{}, session.FinalSnapshot{}})
 	again := c.execute(settings{mayBeInvalid: true}, ops...).failure
-	if c.resume() || again == nil {
+	if c.clearAbandoned() || again == nil {
 		return false
 	}
 

@@ -12,7 +12,7 @@ func histogramOf(data []byte) (h histogram) {
 }
 
 // sameContents reports whether the final snapshots of two outcomes differ at most in their order.
-func sameContents(a, b *result) bool {
+func sameContents(a, b *runResult) bool {
 	return histogramOf(a.Final) == histogramOf(b.Final)
 }
 

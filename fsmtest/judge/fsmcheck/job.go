@@ -36,29 +36,29 @@ type job struct {
 
 	// depth says which checks the log has met, and dropped has the entries that it has lost by panics.
 	depth   walk.Depth
-	dropped []dropped
+	dropped []droppedEntry
 	// avoidsIndexZero is set if a log without room for a first configuration gets none.
 	avoidsIndexZero bool
 	// sharesProcess is set if the machines of large states cannot be compared across processes.
 	sharesProcess bool
 }
 
-// dropped is an entry that was taken out of a log because it panics. Its blocks have met no check.
-type dropped struct {
+// droppedEntry is an entry that was taken out of a log because it panics. Its blocks have met no check.
+type droppedEntry struct {
 	entry
 	kinds []int
 }
 
 func (j job) isGenerated() bool { return j.source == schedule.Generated }
 
-// nextRecorded returns the number of the next given or mixed log, and the random numbers for making its job. The caller
+// nextGivenOrMix returns the number of the next given or mixed log, and the random numbers for making its job. The caller
 // holds the lock.
-func (s *search) nextRecorded() (number int, random *rand.Rand) {
-	number = s.schedule.Begun(schedule.Given, schedule.Mixed)
+func (s *search) nextGivenOrMix() (number int, random *rand.Rand) {
+	number = s.schedule.JobsBegun(schedule.Given, schedule.Mixed)
 	return number, rand.New(rand.NewPCG(s.options.Seed, uint64(number)))
 }
 
-// laterRandom returns the random numbers for running a job, which differ from those of nextRecorded.
-func (j job) laterRandom(seed uint64) *rand.Rand {
+// runRandom returns the random numbers for running a job, which differ from those of nextRecorded.
+func (j job) runRandom(seed uint64) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, ^uint64(j.number)))
 }

@@ -19,9 +19,9 @@ type judge struct {
 	*runner
 	// stuck has the optional checks that have hung or crashed, since each further run would cost as much.
 	stuck map[stuckCheck]bool
-	// repeated is the finding that is being confirmed and shrunk, or nil.
-	repeated *finding
-	sample   sample
+	// confirming is the finding that is being confirmed and shrunk, or nil.
+	confirming *finding
+	sample     checkSample
 	// postponed has ended a skipped check. It ends the log only once the finding that has called for that is reported.
 	postponed *abandonment
 	// rechecks counts the calls of injector.recheck.
@@ -34,8 +34,8 @@ type stuckCheck struct {
 	inGenerated bool
 }
 
-// retries names tryRetries.
-const retries = "retries"
+// reapplyCheck names tryRetries.
+const reapplyCheck = "retries"
 
 func (j *judge) isStuck(name string) bool {
 	return j.stuck[stuckCheck{name: name}] || j.stuck[stuckCheck{name: name, inGenerated: j.job.isGenerated()}]
@@ -47,19 +47,19 @@ func (j *judge) noteStuck(name string) {
 
 // runJob does a job in the way of its source.
 func (j *judge) runJob(next job) error {
-	j.sample = sample{}
+	j.sample = checkSample{}
 	return j.search.sources.all[next.source].run(j, next)
 }
 
 // judgeLog runs the checks on the current log, and enters the outcome into the search.
 func (j *judge) judgeLog() error {
 	var s script
-	var base *result
+	var base *runResult
 	attempt := func() {
 		j.abandoned = nil
-		j.acceptsEntries = false
-		j.sample, j.postponed, j.job.dropped = sample{}, nil, nil
-		clear(j.resaved)
+		j.entriesKnownGood = false
+		j.sample, j.postponed, j.job.dropped = checkSample{}, nil, nil
+		clear(j.restoreCache)
 		s, base = j.runChecks()
 		j.abandon(j.postponed)
 	}
@@ -70,7 +70,7 @@ func (j *judge) judgeLog() error {
 		case fatal:
 			return j.abandoned.err
 		case outOfTime:
-			j.search.giveBack(j.job)
+			j.search.recordUnfinishedLog(j.job)
 			return nil
 		case mustRepeat:
 			attempt()
@@ -81,11 +81,11 @@ func (j *judge) judgeLog() error {
 				j.isolate("a process with several has crashed")
 			}
 		default:
-			j.search.lose(j.job, j.abandoned)
+			j.search.recordLostLog(j.job, j.abandoned)
 			return nil
 		}
 	}
-	j.search.finish(j.job, s, base)
+	j.search.recordJudgedLog(j.job, s, base)
 	j.search.offerToRace(j.runner, s, base)
 	return j.search.faults.offer(j, s, base)
 }
@@ -96,22 +96,22 @@ func (j *judge) isDone() bool { return j.isAbandoned() || j.ledger.isDecided() }
 // mayBeginCheck is the opposite of isDone, but first ends the log if the time is over. One log of a large machine can
 // outlast a whole search. A check that has begun is not cut, since it may have seen a difference.
 func (j *judge) mayBeginCheck() bool {
-	if j.search.isOver(j.job) && !j.sample.isCatchingUp {
+	if j.search.isOutOfTime(j.job) && !j.sample.isRunningSkipped {
 		j.abandon(&abandonment{kind: outOfTime})
 	}
 	return !j.isDone()
 }
 
 // runChecks returns the script that it has judged, with its plain run. That is nil if no command was left.
-func (j *judge) runChecks() (script, *result) {
+func (j *judge) runChecks() (script, *runResult) {
 	s, base := j.withoutPanics(j.job.scripts[0])
 	if base == nil || j.isAbandoned() {
 		return s, nil
 	}
 	j.noteChanges(base)
 	j.noteRepetition(s, base)
-	j.acceptsEntries = true
-	if j.findsSharing() {
+	j.entriesKnownGood = true
+	if j.isolateIfSharing() {
 		j.abandon(&abandonment{kind: mustRepeat})
 	}
 
@@ -122,14 +122,14 @@ func (j *judge) runChecks() (script, *result) {
 		j.search.generated.noteFullChecks(time.Since(began))
 	}
 
-	if j.job.isSaved && j.facts.HasFolder && !j.options.AfterModule && j.mayBeginCheck() {
-		j.examine(check.TwoRestarts, s, nil)
+	if j.job.isSaved && j.machine.HasFolder && !j.options.AfterModule && j.mayBeginCheck() {
+		j.runCheck(check.TwoRestarts, s, nil)
 	}
 
 	for _, moved := range j.job.scripts[1:] {
 		// With entries after its first snapshot, a log has met every check. But a restart applies only those again.
-		if j.job.isGenerated() && !j.sample.isPartial && s.Cut < len(s.Entries) && !j.facts.HasFolder {
-			j.sample = sample{isPartial: true}
+		if j.job.isGenerated() && !j.sample.isPartial && s.Cut < len(s.Entries) && !j.machine.HasFolder {
+			j.sample = checkSample{isPartial: true}
 		}
 		moved.Entries = s.Entries
 		if moved = moved.Clamped(); !j.isDone() {
@@ -141,7 +141,7 @@ func (j *judge) runChecks() (script, *result) {
 
 // withoutPanics runs a script, and takes out each entry at which the machine fails. It reports those failures. If
 // too many fail, it takes out the rest. The run is nil if no command is left.
-func (j *judge) withoutPanics(s script) (script, *result) {
+func (j *judge) withoutPanics(s script) (script, *runResult) {
 	for n := range maxDropped + 1 {
 		if s.Commands() == 0 || j.isDone() {
 			break
@@ -151,18 +151,18 @@ func (j *judge) withoutPanics(s script) (script, *result) {
 		if base.failure == nil {
 			return s, base
 		}
-		j.examine(check.Plain, s, base)
+		j.runCheck(check.Plain, s, base)
 
 		// Each further run would hang too.
 		if base.failure.Is(session.Hang) {
-			j.abandon(&abandonment{reason: endText(base.failure)})
+			j.abandon(&abandonment{reason: noResponseText(base.failure)})
 		}
 
 		// No entry is to blame, so all but the last snapshot can still be compared.
 		if !base.failure.IsAtEntry() {
 			return s, base
 		}
-		j.job.dropped = append(j.job.dropped, dropped{entry: s.Entries[base.failure.At],
+		j.job.dropped = append(j.job.dropped, droppedEntry{entry: s.Entries[base.failure.At],
 			kinds: base.failure.Response.Kinds})
 
 		end := base.failure.At + 1
@@ -175,13 +175,13 @@ func (j *judge) withoutPanics(s script) (script, *result) {
 }
 
 // runStages runs all checks that are due for a script. plain is its uninterrupted run.
-func (j *judge) runStages(s script, plain *result) {
+func (j *judge) runStages(s script, plain *runResult) {
 	plain = j.inCurrentProcess(s, check.Uninterrupted, plain)
 	j.runStage(check.Determinism, s, plain)
 
-	x := j.context(s, plain)
+	x := j.checkContext(s, plain)
 	vary := func(in session.Phase) bool {
-		return j.maybe(func() {
+		return j.runIfSampled(func() {
 			twins{judge: j, in: in, script: s, base: j.inCurrentProcess(s, check.Uninterrupted, plain)}.varySources()
 		})
 	}
@@ -196,45 +196,45 @@ func (j *judge) runStages(s script, plain *result) {
 
 	j.runStage(check.Delivery, s, plain)
 	if x.Kind != check.LargeStates {
-		j.maybe(func() { j.tryRetries(s, plain) })
+		j.runIfSampled(func() { j.reapplyCommands(s, plain) })
 	}
 	j.runStage(check.Snapshots, s, plain)
 	j.runStage(check.Processes, s, plain)
 }
 
-func (j *judge) context(s script, plain *result) check.Context {
+func (j *judge) checkContext(s script, plain *runResult) check.Context {
 	hasNewKind := j.sample.hasNewGoal
 	j.search.update(func() { hasNewKind = hasNewKind || j.search.tally.hasNewKind(s, plain) })
 
-	return check.Context{Machine: j.facts, HasOwnClock: hasOwnClock(&j.survey),
+	return check.Context{Machine: j.machine, HasOwnClock: hasOwnClock(&j.survey),
 		AfterModule: j.options.AfterModule, CallsRestore: j.program.CallsRestore.Counts(),
 		RemovesFolders: j.program.RemovesFolders,
-		Kind:           j.job.kind, Entries: len(s.Entries), InSearch: j.job.number + 1, InJob: j.logs,
-		IsEarly:    j.logs <= check.FirstLogs || j.options.isReplay || j.sample.hasNewGoal,
+		Kind:           j.job.kind, Entries: len(s.Entries), InSearch: j.job.number + 1, InJob: j.logNumber,
+		IsEarly:    j.logNumber <= check.FirstLogs || j.options.isReplay || j.sample.hasNewGoal,
 		IsSampled:  j.job.source == schedule.Given || j.job.number%4 == 0 || j.sample.hasNewGoal,
 		HasNewKind: hasNewKind}
 }
 
-func (j *judge) runStage(stage check.Stage, s script, plain *result) {
+func (j *judge) runStage(stage check.Stage, s script, plain *runResult) {
 	if stage == check.Snapshots && s.UpTo(s.Cut).Commands() == 0 {
 		return
 	}
 
-	x := j.context(s, plain)
-	runs := map[*check.Run]*result{check.Uninterrupted: plain}
+	x := j.checkContext(s, plain)
+	runs := map[*check.Run]*runResult{check.Uninterrupted: plain}
 	run := func(c *check.Check) {
 		runs[c.Base] = j.inCurrentProcess(s, c.Base, runs[c.Base])
 		switch {
 		case c == check.Restore:
-			runs[c.Other] = j.examineRestore(x, s, runs[c.Base])
-			if x.Kind == 0 && j.keepsState(s) {
+			runs[c.Other] = j.runRestoreCheck(x, s, runs[c.Base])
+			if x.Kind == 0 && j.learnKeptState(s) {
 				x.SkipsRestore = j.skipsRestore()
 				x.TriesBothStarts = j.triesBothStarts()
 			}
 		case c.IfStuck != "":
-			j.examineOptional(c, s, runs[c.Base])
+			j.runOptionalCheck(c, s, runs[c.Base])
 		default:
-			j.examine(c, s, runs[c.Base])
+			j.runCheck(c, s, runs[c.Base])
 		}
 	}
 
@@ -244,25 +244,25 @@ func (j *judge) runStage(stage check.Stage, s script, plain *result) {
 		case c.IsBasic:
 			run(c)
 		default:
-			j.maybe(func() { run(c) })
+			j.runIfSampled(func() { run(c) })
 		}
 	}
 }
 
-// examine runs a check, and reports its new findings. base is a result of its base run, or nil.
-func (j *judge) examine(c *check.Check, s script, base *result) {
+// runCheck runs a check, and reports its new findings. base is a result of its base run, or nil.
+func (j *judge) runCheck(c *check.Check, s script, base *runResult) {
 	base, other := j.runsOf(c, s, base)
 	j.reportAll(j.compare(c, s, base, other))
 	j.seekConsequence(c, s, other)
 }
 
-// findings is like examine, but returns all findings.
-func (j *judge) findings(c *check.Check, s script, base *result) []*finding {
+// findingsOf is like examine, but returns all findings.
+func (j *judge) findingsOf(c *check.Check, s script, base *runResult) []*finding {
 	base, other := j.runsOf(c, s, base)
 	return j.compare(c, s, base, other)
 }
 
-func (j *judge) runsOf(c *check.Check, s script, base *result) (_, other *result) {
+func (j *judge) runsOf(c *check.Check, s script, base *runResult) (_, other *runResult) {
 	if base == nil {
 		base = j.play(s, c.Base)
 	}
@@ -272,9 +272,9 @@ func (j *judge) runsOf(c *check.Check, s script, base *result) (_, other *result
 	return base, other
 }
 
-// examineRestore is examine for check.Restore, and returns its other run. A Restore that reads the clock differs from
+// runRestoreCheck is examine for check.Restore, and returns its other run. A Restore that reads the clock differs from
 // the original too, but only a twin names the line. So the twins report first.
-func (j *judge) examineRestore(x check.Context, s script, plain *result) *result {
+func (j *judge) runRestoreCheck(x check.Context, s script, plain *runResult) *runResult {
 	restored := j.play(s, check.Restored)
 	if restored.isComplete() {
 		j.search.tally.restored.Store(true)
@@ -283,7 +283,7 @@ func (j *judge) examineRestore(x check.Context, s script, plain *result) *result
 
 	mayRelyOnModule := x.AfterModule && !x.IsEarly && x.InJob%3 != 0
 	if x.Kind == 0 && (len(found) > 0 || !mayRelyOnModule) {
-		j.maybe(func() {
+		j.runIfSampled(func() {
 			base := j.inCurrentProcess(s, check.Restored, restored)
 			twins{judge: j, in: session.InSnapshots, script: s, base: base}.varySources()
 		})
@@ -293,32 +293,32 @@ func (j *judge) examineRestore(x check.Context, s script, plain *result) *result
 	return restored
 }
 
-// examineOptional is examine for a check with IfStuck. If that is advisory, even a crash only ends it.
-func (j *judge) examineOptional(c *check.Check, s script, base *result) {
+// runOptionalCheck is examine for a check with IfStuck. If that is advisory, even a crash only ends it.
+func (j *judge) runOptionalCheck(c *check.Check, s script, base *runResult) {
 	crashes, isAdvisory := j.crashes, c.Has(policy.Advisory)
-	j.acceptsEntries = !isAdvisory
-	j.examine(c, s, base)
+	j.entriesKnownGood = !isAdvisory
+	j.runCheck(c, s, base)
 	if !isAdvisory && j.abandoned.is(sharedProcessCrashed) { // it may do so in each log, so the others are not repeated
-		j.resume()
-		j.inNewProcesses(func() { j.examine(c, s, nil) })
+		j.clearAbandoned()
+		j.inNewProcesses(func() { j.runCheck(c, s, nil) })
 	}
-	j.acceptsEntries = true
+	j.entriesKnownGood = true
 
 	switch a := j.abandoned; {
-	case isAdvisory && (j.resume() || j.crashes > crashes):
+	case isAdvisory && (j.clearAbandoned() || j.crashes > crashes):
 		j.noteStuck(c.IfStuck)
 		j.ledger.caveat(c.IfStuck)
-	case j.resume():
+	case j.clearAbandoned():
 		j.noteStuck(c.IfStuck)
 		j.ledger.caveat(c.IfStuck + ": " + a.reason)
 	}
 }
 
-// tryRetries applies the commands that have succeeded in a log again at its end, the last one first. So each meets a
+// reapplyCommands applies the commands that have succeeded in a log again at its end, the last one first. So each meets a
 // state that later ones have made, as when it has waited in a queue. Only a runtime error counts.
-func (j *judge) tryRetries(s script, base *result) {
+func (j *judge) reapplyCommands(s script, base *runResult) {
 	const most = 32
-	if j.isDone() || j.isStuck(retries) {
+	if j.isDone() || j.isStuck(reapplyCheck) {
 		return
 	}
 
@@ -330,12 +330,12 @@ func (j *judge) tryRetries(s script, base *result) {
 	}
 	retried := script{Entries: entries, Cut: len(entries)}.Clamped()
 
-	j.acceptsEntries = false
+	j.entriesKnownGood = false
 	if run := j.play(retried, check.Uninterrupted); run.failure.IsAtEntry() && run.failure.Response.IsRuntimeError {
-		j.examine(check.Plain, retried, run)
+		j.runCheck(check.Plain, retried, run)
 	}
-	j.acceptsEntries = true
-	if j.resume() {
-		j.noteStuck(retries)
+	j.entriesKnownGood = true
+	if j.clearAbandoned() {
+		j.noteStuck(reapplyCheck)
 	}
 }

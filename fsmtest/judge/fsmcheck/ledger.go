@@ -30,19 +30,19 @@ type ledger struct {
 	// known has the keys of the findings that need no further report, and accepted those that a directive covers.
 	known, accepted map[defectKey]bool
 	reports         []*report
-	table           table
-	// tableTime is the time that all jobs have taken to confirm and shrink the table's rows.
-	tableTime time.Duration
-	// sought counts the searches for a consequence of each check's difference in a field.
-	sought map[defectKey]int
+	fieldTable      fieldTable
+	// fieldDiffTime is the time that all jobs have taken to confirm and shrink the table's rows.
+	fieldDiffTime time.Duration
+	// consequenceSearches counts the searches for a consequence of each check's difference in a field.
+	consequenceSearches map[defectKey]int
 	// unconfirmed counts the findings of each check and area that have not recurred.
 	unconfirmed map[defectKey]int
 	// liveResults has the methods whose results are known to change.
 	liveResults []string
 
 	violations, warnings []*Violation
-	// reasons make the search undecided, and caveats say what it has skipped or guessed.
-	reasons, caveats []string
+	// undecidedReasons make the search undecided, and caveats say what it has skipped or guessed.
+	undecidedReasons, caveats []string
 	// minorCaveats is Result.MinorCaveats.
 	minorCaveats []string
 	// unstable has the places whose differences did not recur.
@@ -51,7 +51,7 @@ type ledger struct {
 
 func newLedger(p *fsmprogram.Program, o *Options) *ledger {
 	return &ledger{program: p, options: o, known: map[defectKey]bool{}, accepted: map[defectKey]bool{},
-		sought: map[defectKey]int{}, unconfirmed: map[defectKey]int{}}
+		consequenceSearches: map[defectKey]int{}, unconfirmed: map[defectKey]int{}}
 }
 
 func (l *ledger) update(change func()) {
@@ -62,7 +62,7 @@ func (l *ledger) update(change func()) {
 
 func (l *ledger) caveat(text string) { l.update(func() { l.caveats = ordered.Add(l.caveats, text) }) }
 func (l *ledger) undecided(text string) {
-	l.update(func() { l.reasons = ordered.Add(l.reasons, text) })
+	l.update(func() { l.undecidedReasons = ordered.Add(l.undecidedReasons, text) })
 }
 
 // caveatOnce adds a caveat unless one with its beginning exists. The rest may have a name that differs each time.
@@ -76,17 +76,17 @@ func (l *ledger) caveatOnce(beginning, rest string) {
 
 func (l *ledger) minorCaveat(text string) {
 	l.caveat(text)
-	l.update(func() { l.minor(text) })
+	l.update(func() { l.markMinor(text) })
 }
 
-// minor marks a caveat as minor, and returns it. The caller holds the lock.
-func (l *ledger) minor(text string) string {
+// markMinor marks a caveat as minor, and returns it. The caller holds the lock.
+func (l *ledger) markMinor(text string) string {
 	l.minorCaveats = ordered.Add(l.minorCaveats, text)
 	return text
 }
 
-func (l *ledger) timeOfTable() (d time.Duration) {
-	l.update(func() { d = l.tableTime })
+func (l *ledger) timeOnFieldDiffs() (d time.Duration) {
+	l.update(func() { d = l.fieldDiffTime })
 	return d
 }
 
@@ -94,8 +94,8 @@ func (l *ledger) timeOfTable() (d time.Duration) {
 func (l *ledger) needsStory(f *finding, log string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if isRow(f) {
-		return !l.table.has(f.field.name)
+	if isFieldDiff(f) {
+		return !l.fieldTable.has(f.field.name)
 	}
 	return l.reportOfCause(f, log) == nil
 }
@@ -123,8 +123,8 @@ func (l *ledger) isDecidedLocked() bool {
 	return len(l.violations) > 0 && !l.options.KeepGoing || len(l.violations) >= maxViolations
 }
 
-// unknown returns the findings that no earlier one accounts for.
-func (l *ledger) unknown(findings []*finding) []*finding {
+// unreported returns the findings that no earlier one accounts for.
+func (l *ledger) unreported(findings []*finding) []*finding {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	isGivenUp := func(f *finding) bool {
@@ -134,7 +134,7 @@ func (l *ledger) unknown(findings []*finding) []*finding {
 }
 
 func (l *ledger) accountsFor(f *finding) bool {
-	if l.table.accountsFor(f) || l.followsAccepted(f) {
+	if l.fieldTable.accountsFor(f) || l.followsAccepted(f) {
 		return true
 	}
 	if f.check.IsOneDefect && l.known[defectKey{check: f.check.Name}] {
@@ -198,7 +198,7 @@ func (l *ledger) add(f *finding, v *Violation) {
 	case policy.Violation:
 		l.addViolation(v)
 	case policy.Undecided:
-		l.reasons = ordered.Add(l.reasons, l.whyUndecided(f))
+		l.undecidedReasons = ordered.Add(l.undecidedReasons, l.whyUndecided(f))
 		fallthrough
 	case policy.Warning:
 		l.warnings = append(l.warnings, v)
@@ -210,18 +210,18 @@ func (l *ledger) addViolation(v *Violation) {
 	l.options.Found(v)
 }
 
-// addRow enters a confirmed difference in memory. It announces each new field, since the search goes on.
-func (l *ledger) addRow(f *finding, example *Violation) {
+// addFieldDiff enters a confirmed difference in memory. It announces each new field, since the search goes on.
+func (l *ledger) addFieldDiff(f *finding, example *Violation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.accountsFor(f) {
 		return
 	}
 
-	if !l.table.has(f.field.name) {
+	if !l.fieldTable.has(f.field.name) {
 		l.options.Found(example)
 	}
-	l.table = append(l.table, newTableEntry(f, example))
+	l.fieldTable = append(l.fieldTable, newTableEntry(f, example))
 }
 
 // addDenied enters a finding that may be the sandbox's fault.
@@ -230,7 +230,7 @@ func (l *ledger) addDenied(f *finding, reason string) {
 	defer l.mu.Unlock()
 	l.known[f.key()], l.known[f.keyIn(f.check.Name)] = true, true
 	if policy.Classify(policy.Observation{Subject: policy.Denied, Facts: f.facts()}) == policy.Undecided {
-		l.reasons = ordered.Add(l.reasons, reason)
+		l.undecidedReasons = ordered.Add(l.undecidedReasons, reason)
 	}
 }
 
@@ -241,7 +241,7 @@ func (l *ledger) addUnconfirmed(f *finding, headline string) {
 
 	// One disturbance may show in several shapes, and in the last snapshot.
 	isCounted := func(g *finding) bool {
-		return g.keyIn("") == f.keyIn("") && !g.isAccepted && !l.table.has(g.field.name)
+		return g.keyIn("") == f.keyIn("") && !g.isAccepted && !l.fieldTable.has(g.field.name)
 	}
 	if !slices.ContainsFunc(f.suspects, isCounted) {
 		l.unconfirmed[f.keyIn(f.check.Name)]++
@@ -250,7 +250,7 @@ func (l *ledger) addUnconfirmed(f *finding, headline string) {
 	facts := f.facts()
 	facts[policy.Frequent] = l.unconfirmed[f.keyIn(f.check.Name)] == maxUnconfirmed
 	if policy.Classify(policy.Observation{Subject: policy.Unconfirmed, Facts: facts}) == policy.Undecided {
-		l.reasons = ordered.Add(l.reasons, "this was seen, but did not recur: "+headline)
+		l.undecidedReasons = ordered.Add(l.undecidedReasons, "this was seen, but did not recur: "+headline)
 	} else {
 		l.unstable = ordered.Add(l.unstable, f.area)
 	}

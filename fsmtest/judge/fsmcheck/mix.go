@@ -14,14 +14,14 @@ type mixes struct {
 func (m *mixes) isReady() bool { return !m.search.options.isReplay }
 
 func (m *mixes) next() (j job, steps int, ok bool) {
-	number, random := m.search.nextRecorded()
+	number, random := m.search.nextGivenOrMix()
 	s, clock, ok := m.search.mixer.Mix(random)
 	j = job{source: schedule.Mixed, number: number, name: "a mix", clock: clock, scripts: []script{s}}
 	return j, s.Commands(), ok
 }
 
 func (m *mixes) run(j *judge, next job) error {
-	j.take(next)
+	j.startJob(next)
 	return j.judgeLog()
 }
 

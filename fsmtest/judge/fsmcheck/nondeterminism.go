@@ -22,7 +22,7 @@ type twins struct {
 	// in is the phase whose reads are varied.
 	in     session.Phase
 	script script
-	base   *result
+	base   *runResult
 }
 
 // varySources runs a twin for each source that the base run has read.
@@ -40,21 +40,21 @@ func (t twins) varySources() {
 		for variant := 1; variant <= source.Variants() && t.mayBeginCheck(); variant++ {
 			// A line that is already blamed would hide the others. Varying each alone is costly, so mixes do less.
 			if !hasKnown {
-				hasKnown = t.varyAll(sites, variant)
+				hasKnown = t.varyAndBlame(sites, variant)
 				continue
 			}
-			_, _, together := t.varyTogether(source, variant)
-			if t.hasUnknown(together) {
-				t.varyAll(sites, variant)
+			_, _, together := t.varyAllSites(source, variant)
+			if t.hasUnreported(together) {
+				t.varyAndBlame(sites, variant)
 			} else if t.job.source == schedule.Given || variant == 1+len(t.script.Entries)%source.Variants() {
-				t.varyEach(sites, variant, together)
+				t.varyEachSite(sites, variant, together)
 			}
 		}
 	}
 }
 
-func (t twins) hasUnknown(found []*finding) bool {
-	return len(t.ledger.unknown(slices.Clone(found))) > 0
+func (t twins) hasUnreported(found []*finding) bool {
+	return len(t.ledger.unreported(slices.Clone(found))) > 0
 }
 
 // varyFirst is like varySources, but tries only the first variant of each source.
@@ -63,26 +63,26 @@ func (t twins) varyFirst() {
 		isSettled := func(site protocol.Site) bool { return site.Source != source || t.ledger.knows(siteKey(site)) }
 		sites := slices.DeleteFunc(slices.Clone(t.base.Sites[t.in]), isSettled)
 		if len(sites) > 0 && t.mayBeginCheck() {
-			t.varyAll(sites, 1)
+			t.varyAndBlame(sites, 1)
 		}
 	}
 }
 
-// varyTogether varies a source at all sites at once.
-func (t twins) varyTogether(source protocol.Source, variant int) (all *check.Check, twin *result, found []*finding) {
+// varyAllSites varies a source at all sites at once.
+func (t twins) varyAllSites(source protocol.Source, variant int) (all *check.Check, twin *runResult, found []*finding) {
 	all = check.Twin(t.in, protocol.Site{Source: source}, variant)
 	twin = t.play(t.script, all.Other)
-	t.excuseConstructor()
+	t.ignoreConstructorFailure()
 	return all, twin, t.compare(all, t.script, t.base, twin)
 }
 
-// varyAll varies the source at all sites at once, and looks for the line to blame if that makes a difference. It
+// varyAndBlame varies the source at all sites at once, and looks for the line to blame if that makes a difference. It
 // reports whether it has blamed one.
-func (t twins) varyAll(sites []protocol.Site, variant int) bool {
-	all, twin, found := t.varyTogether(sites[0].Source, variant)
+func (t twins) varyAndBlame(sites []protocol.Site, variant int) bool {
+	all, twin, found := t.varyAllSites(sites[0].Source, variant)
 
 	// A violation is investigated even in a known field, since another line may have been blamed for that.
-	if !slices.ContainsFunc(found, isViolation) && !t.hasUnknown(found) {
+	if !slices.ContainsFunc(found, isViolation) && !t.hasUnreported(found) {
 		return false
 	}
 
@@ -92,8 +92,8 @@ func (t twins) varyAll(sites []protocol.Site, variant int) bool {
 			sites = ordered.Add(sites, site)
 		}
 	}
-	blamed := t.varyEach(sites, variant, found)
-	if blamed && (t.isDone() || !t.hasUnknown(found)) {
+	blamed := t.varyEachSite(sites, variant, found)
+	if blamed && (t.isDone() || !t.hasUnreported(found)) {
 		return true
 	}
 
@@ -106,13 +106,13 @@ func (t twins) varyAll(sites []protocol.Site, variant int) bool {
 	if len(lines) > 0 {
 		all.Headline += " at several of " + listOf(lines)
 	}
-	t.examine(all, t.script, t.base)
+	t.runCheck(all, t.script, t.base)
 	return blamed
 }
 
-// varyEach varies the source at one site after another. together has the findings for all sites at once. It reports
+// varyEachSite varies the source at one site after another. together has the findings for all sites at once. It reports
 // whether it has found a violation.
-func (t twins) varyEach(sites []protocol.Site, variant int, together []*finding) (blamed bool) {
+func (t twins) varyEachSite(sites []protocol.Site, variant int, together []*finding) (blamed bool) {
 	// Two reads may cancel out, as when a deadline becomes a time to live and then a deadline again. No replica has
 	// only one of them wrong. An earlier violation has ended the comparison, so it rules nothing out.
 	isArtifact := func(f *finding) bool {
@@ -122,22 +122,22 @@ func (t twins) varyEach(sites []protocol.Site, variant int, together []*finding)
 	}
 
 	for _, site := range sites {
-		isSettled := t.ledger.knows(siteKey(site)) && !t.hasUnknown(together)
+		isSettled := t.ledger.knows(siteKey(site)) && !t.hasUnreported(together)
 		if len(together) == 0 || site.Line == "" || t.isDone() || isSettled {
 			continue
 		}
 
-		found := t.findings(check.Twin(t.in, site, variant), t.script, together[0].base)
+		found := t.findingsOf(check.Twin(t.in, site, variant), t.script, together[0].base)
 		t.reportAll(slices.DeleteFunc(found, isArtifact))
-		t.excuseConstructor()
+		t.ignoreConstructorFailure()
 		blamed = blamed || t.ledger.knows(siteKey(site))
 	}
 	return blamed
 }
 
-// excuseConstructor keeps the log if lockstepFSM has failed under a variation, as when a certificate has expired.
-func (t twins) excuseConstructor() {
+// ignoreConstructorFailure keeps the log if lockstepFSM has failed under a variation, as when a certificate has expired.
+func (t twins) ignoreConstructorFailure() {
 	if t.in == session.InConstructor && t.abandoned.is(startFailed, startDenied) {
-		t.resume()
+		t.clearAbandoned()
 	}
 }

@@ -10,35 +10,37 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// observations sums up the baselines of the jobs that have ended.
-type observations struct {
-	facts  protocol.Machine
-	survey image.Survey
+// baselineSummary sums up the baselines of the jobs that have ended.
+type baselineSummary struct {
+	machine protocol.Machine
+	survey  image.Survey
 	// noise names the places in which new machines differ.
 	noise []string
 	// hasKeptState is set if a machine has had data after a restart, before any entry.
 	hasKeptState bool
 }
 
-func (o *observations) add(b *baseline) {
-	if b.facts.Type != "" {
-		o.facts = b.facts
+func (o *baselineSummary) add(b *baseline) {
+	if b.machine.Type != "" {
+		o.machine = b.machine
 	}
 	mergeSurvey(&o.survey, b.survey)
 	o.hasKeptState = o.hasKeptState || b.hasKeptState
-	for _, path := range slices.Concat(b.noise.paths, b.noise.kinds) {
+	for _, path := range slices.Concat(b.noise.paths, b.noise.patterns) {
 		o.noise = ordered.Add(o.noise, PathText(path))
 	}
 }
 
-func (o *observations) properties() []string {
-	return slices.Concat(o.facts.Invariants, o.facts.AtRest)
+func (o *baselineSummary) properties() []string {
+	return slices.Concat(o.machine.Invariants, o.machine.AtRest)
 }
 
-func (o *observations) isOnDisk() bool { return o.survey.Database || o.survey.Store || o.survey.Files }
+func (o *baselineSummary) isOnDisk() bool {
+	return o.survey.Database || o.survey.Store || o.survey.Files
+}
 
 // stateCaveats says which parts of the state were not compared, or only by a guess. It marks the minor ones in l.
-func (o *observations) stateCaveats(l *ledger) (caveats []string) {
+func (o *baselineSummary) stateCaveats(l *ledger) (caveats []string) {
 	list := func(text string, names []string) string {
 		text += listOf(slices.Sorted(slices.Values(names)))
 		if len(names) > 0 {
@@ -63,15 +65,15 @@ func (o *observations) stateCaveats(l *ledger) (caveats []string) {
 	for _, name := range o.survey.Marked {
 		marked = append(marked, path.Base(name))
 	}
-	l.minor(list("local by a directive: ", marked))
-	l.minor(list("compared without their layout: ", o.survey.Layouts))
+	l.markMinor(list("local by a directive: ", marked))
+	l.markMinor(list("compared without their layout: ", o.survey.Layouts))
 	list("ignored in memory, since new machines differ there: ", o.noise)
 	list("differences that did not recur: ", l.unstable)
 	return append(caveats, o.uncommittedRows()...)
 }
 
 // pendingWrites returns a reason to be undecided if a database could not be read with all its writes.
-func (o *observations) pendingWrites() []string {
+func (o *baselineSummary) pendingWrites() []string {
 	if len(o.survey.Pending) == 0 {
 		return nil
 	}
@@ -80,7 +82,7 @@ func (o *observations) pendingWrites() []string {
 }
 
 // uncommittedRows returns a caveat if rows were read through a transaction. No state shows if it will commit.
-func (o *observations) uncommittedRows() []string {
+func (o *baselineSummary) uncommittedRows() []string {
 	if len(o.survey.Uncommitted) == 0 {
 		return nil
 	}
@@ -89,16 +91,16 @@ func (o *observations) uncommittedRows() []string {
 }
 
 // restartCaveats says which restarts the machine's setup has ruled out.
-func (o *observations) restartCaveats(p *fsmprogram.Program) (caveats []string) {
-	isInMemory := o.facts.Type != "" && !o.facts.HasFolder && !o.isOnDisk()
-	startsEmpty := isInMemory || o.facts.HasFolder && !o.hasKeptState
+func (o *baselineSummary) restartCaveats(p *fsmprogram.Program) (caveats []string) {
+	isInMemory := o.machine.Type != "" && !o.machine.HasFolder && !o.isOnDisk()
+	startsEmpty := isInMemory || o.machine.HasFolder && !o.hasKeptState
 	if option := p.SkipsRestoreOnStart; option.MayApply() && startsEmpty {
-		caveats = append(caveats, untriedCaveat(option, o.facts.HasFolder))
+		caveats = append(caveats, untriedCaveat(option, o.machine.HasFolder))
 	}
 
 	if o.isOnDisk() && p.Uncontrolled != "" {
 		caveats = append(caveats, "no restart was tried with this version of Go")
-	} else if o.isOnDisk() && !o.facts.HasFolder {
+	} else if o.isOnDisk() && !o.machine.HasFolder {
 		caveats = append(caveats, "no restart was tried, since lockstepFSM does not call t.TempDir")
 	}
 	return caveats

@@ -16,11 +16,11 @@ import (
 // So a run that has called properties is never compared, and a property must fail as the only one of its run,
 // unless it only remembers values (property_memory.go).
 
-// maxOccasions limits the states of a run in which each property gets a machine of its own. Each costs a replay.
-const maxOccasions = 24
+// maxSeparateStates limits the states of a run in which each property gets a machine of its own. Each costs a replay.
+const maxSeparateStates = 24
 
-// occasion is a call of properties before the operation at a position.
-type occasion struct {
+// propertyCall is a call of properties before the operation at a position.
+type propertyCall struct {
 	session.Properties
 	before int
 }
@@ -28,22 +28,22 @@ type occasion struct {
 // propertyRuns repeats one list of operations with different calls of properties.
 type propertyRuns struct {
 	*runner
-	ops       check.Ops
-	occasions []occasion
-	run       func(check.Ops) *result
+	ops   check.Ops
+	calls []propertyCall
+	run   func(check.Ops) *runResult
 }
 
 // withProperties returns the result that operations would have with calls of properties whose writes are discarded.
-func (rn *runner) withProperties(ops check.Ops, calls check.PropertyCalls, run func(check.Ops) *result) *result {
+func (rn *runner) withProperties(ops check.Ops, calls check.PropertyCalls, run func(check.Ops) *runResult) *runResult {
 	if calls == 0 || !rn.hasProperties() || rn.isAbandoned() {
 		return run(ops)
 	}
-	p := propertyRuns{runner: rn, ops: ops, occasions: occasionsIn(ops, calls, rn.facts), run: run}
+	p := propertyRuns{runner: rn, ops: ops, calls: propertyCallsIn(ops, calls, rn.machine), run: run}
 
 	// Most properties only read, so one machine can serve all their calls. This run is first, since it stops at a
 	// broken state on which a later call may hang.
-	shared := p.withAll()
-	wasAbandoned := rn.resume() // unless a write has caused it, it recurs below
+	shared := p.runAllCalls()
+	wasAbandoned := rn.clearAbandoned() // unless a write has caused it, it recurs below
 	reached := count[session.Properties](shared.ops[:min(shared.Done+1, len(shared.ops))])
 	if !wasAbandoned && shared.failure.IsProperty() {
 		if failed := p.verifyFailure(shared, reached-1); failed != nil {
@@ -62,11 +62,11 @@ func (rn *runner) withProperties(ops check.Ops, calls check.PropertyCalls, run f
 		}
 	}
 
-	p.occasions = slices.DeleteFunc(p.occasions, func(o occasion) bool { return o.before > clean.Done })
-	return cmp.Or(p.failureAlone(reached-1), clean)
+	p.calls = slices.DeleteFunc(p.calls, func(o propertyCall) bool { return o.before > clean.Done })
+	return cmp.Or(p.firstSeparateFailure(reached-1), clean)
 }
 
-func occasionsIn(ops check.Ops, calls check.PropertyCalls, m protocol.Machine) (all []occasion) {
+func propertyCallsIn(ops check.Ops, calls check.PropertyCalls, m protocol.Machine) (all []propertyCall) {
 	for i, op := range ops {
 		changesState := false
 		switch op := op.(type) {
@@ -78,19 +78,19 @@ func occasionsIn(ops check.Ops, calls check.PropertyCalls, m protocol.Machine) (
 			changesState = op.Restores
 		case session.Capture:
 			if calls == check.AtCaptures {
-				all = append(all, occasion{before: i})
+				all = append(all, propertyCall{before: i})
 			}
-			all = append(all, occasion{before: i, AtRest: true})
+			all = append(all, propertyCall{before: i, AtRest: true})
 		}
 		if changesState && calls == check.AfterEachCall {
-			all = append(all, occasion{before: i + 1})
+			all = append(all, propertyCall{before: i + 1})
 		}
 	}
 	return all
 }
 
-// inserted returns the first end operations, with further ones at some occasions.
-func (p propertyRuns) inserted(end int, at []occasion, further func(session.Properties) check.Ops) (ops check.Ops) {
+// opsWithCalls returns the first end operations, with further ones at some occasions.
+func (p propertyRuns) opsWithCalls(end int, at []propertyCall, further func(session.Properties) check.Ops) (ops check.Ops) {
 	next := 0
 	for _, o := range at {
 		ops = append(append(ops, p.ops[next:o.before]...), further(o.Properties)...)
@@ -99,24 +99,24 @@ func (p propertyRuns) inserted(end int, at []occasion, further func(session.Prop
 	return append(ops, p.ops[next:end]...)
 }
 
-func (p propertyRuns) withAll() *result {
-	return p.run(p.inserted(len(p.ops), p.occasions, func(all session.Properties) check.Ops { return check.Ops{all} }))
+func (p propertyRuns) runAllCalls() *runResult {
+	return p.run(p.opsWithCalls(len(p.ops), p.calls, func(all session.Properties) check.Ops { return check.Ops{all} }))
 }
 
-// withOnly makes the run that ends with its one call of a property.
-func (p propertyRuns) withOnly(o occasion) *result {
+// runOneCall makes the run that ends with its one call of a property.
+func (p propertyRuns) runOneCall(o propertyCall) *runResult {
 	return p.run(append(slices.Clone(p.ops[:o.before]), o.Properties))
 }
 
 // verifyFailure returns the run to report for a failure at the nth occasion of shared, or nil if properties may have
 // caused that.
-func (p propertyRuns) verifyFailure(shared *result, n int) *result {
-	failed := p.occasions[n]
+func (p propertyRuns) verifyFailure(shared *runResult, n int) *runResult {
+	failed := p.calls[n]
 	failed.Name = shared.failure.Method
-	if alone := p.withOnly(failed); alone.failure.IsProperty() {
+	if alone := p.runOneCall(failed); alone.failure.IsProperty() {
 		return alone
 	}
-	if !p.withAll().failure.IsProperty() { // the cause is no write, and the confirmation deals with nondeterminism
+	if !p.runAllCalls().failure.IsProperty() { // the cause is no write, and the confirmation deals with nondeterminism
 		return shared
 	}
 
@@ -124,17 +124,17 @@ func (p propertyRuns) verifyFailure(shared *result, n int) *result {
 	case policy.Violation:
 		return shared
 	case policy.Undecided:
-		p.noteUnclear(shared.failure)
+		p.noteUndecidedFailure(shared.failure)
 	default:
-		p.noteExcused(shared.failure)
+		p.noteCausedByWrites(shared.failure)
 	}
 	return nil
 }
 
-// failureAlone gives each call a machine of its own, and returns the first run that fails, or nil.
-func (p propertyRuns) failureAlone(suspect int) *result {
+// firstSeparateFailure gives each call a machine of its own, and returns the first run that fails, or nil.
+func (p propertyRuns) firstSeparateFailure(suspect int) *runResult {
 	for _, call := range p.separateCalls(suspect) {
-		if alone := p.withOnly(call); alone.failure.IsProperty() || alone.failure.HasEnded() {
+		if alone := p.runOneCall(call); alone.failure.IsProperty() || alone.failure.HasEnded() {
 			return alone
 		}
 		if p.isAbandoned() {
@@ -142,7 +142,7 @@ func (p propertyRuns) failureAlone(suspect int) *result {
 		}
 	}
 	p.ledger.caveat(fmt.Sprintf("a property seems to write, so each ran alone, in at most %d states of a log",
-		maxOccasions))
+		maxSeparateStates))
 	return nil
 }
 
@@ -152,7 +152,7 @@ func containsAll(list, items []string) bool {
 
 // changesBetween names the respects in which a run differs from the run a, which has called no property. Fields that
 // entries leave alone do not count: a property may keep counts or earlier values there.
-func (p propertyRuns) changesBetween(a, b *result) (changes []string) {
+func (p propertyRuns) changesBetween(a, b *runResult) (changes []string) {
 	add := func(differs bool, respect string) {
 		if differs {
 			changes = ordered.Add(changes, respect)
@@ -165,7 +165,7 @@ func (p propertyRuns) changesBetween(a, b *result) (changes []string) {
 	}
 	for i := range min(len(a.States), len(b.States)) {
 		for _, place := range changedLocal(a.States[i], b.States[i]) {
-			add(slices.Contains(p.appliedLocal, place), place)
+			add(slices.Contains(p.localsChangedByApply, place), place)
 		}
 	}
 
@@ -174,7 +174,7 @@ func (p propertyRuns) changesBetween(a, b *result) (changes []string) {
 		add(!sameContents(a, b), bytesArea)
 		return changes
 	}
-	ofEntries := ordered.Add(p.changedPlaces(p.empty.Image, a.Cut), p.changedPlaces(p.empty.Image, a.End)...)
+	ofEntries := ordered.Add(p.changedPlaces(p.emptyState.Image, a.Cut), p.changedPlaces(p.emptyState.Image, a.End)...)
 	for _, place := range places {
 		add(overlaps(ofEntries, place), place)
 	}
@@ -183,15 +183,15 @@ func (p propertyRuns) changesBetween(a, b *result) (changes []string) {
 
 // separateCalls returns the calls that get a machine each. Of too many occasions, it takes evenly spaced ones, the last
 // of each kind, and the suspect.
-func (p propertyRuns) separateCalls(suspect int) (calls []occasion) {
+func (p propertyRuns) separateCalls(suspect int) (calls []propertyCall) {
 	const reserved = 4 // the suspect, the last of the invariants, and the two at rest
-	stride := 1 + (len(p.occasions)-1)/(maxOccasions-reserved)
+	stride := 1 + (len(p.calls)-1)/(maxSeparateStates-reserved)
 
-	for i, o := range p.occasions {
-		isLast := !slices.ContainsFunc(p.occasions[i+1:], func(later occasion) bool { return !later.AtRest })
-		names := p.facts.Invariants
+	for i, o := range p.calls {
+		isLast := !slices.ContainsFunc(p.calls[i+1:], func(later propertyCall) bool { return !later.AtRest })
+		names := p.machine.Invariants
 		if o.AtRest {
-			names = p.facts.AtRest
+			names = p.machine.AtRest
 		} else if i != suspect && !isLast && i%stride != 0 {
 			continue
 		}

@@ -12,17 +12,17 @@ import (
 )
 
 // writesBefore describes the writes of the properties before the nth occasion, without which its call does not fail.
-func (p propertyRuns) writesBefore(failed occasion, n int) policy.Facts {
+func (p propertyRuns) writesBefore(failed propertyCall, n int) policy.Facts {
 	if p.program.IsAdapted {
 		return policy.Facts{policy.WritesAreDiscarded: true}
 	}
 
 	// No entry is to blame if the second call of an occasion fails.
-	ops := p.inserted(failed.before, p.occasions[:n], func(all session.Properties) check.Ops {
+	ops := p.opsWithCalls(failed.before, p.calls[:n], func(all session.Properties) check.Ops {
 		return check.Ops{session.CaptureOnly, all, session.CaptureOnly, all}
 	})
 	run := p.run(append(ops, failed.Properties))
-	if p.resume() || !run.failure.IsProperty() || run.Done != len(ops) {
+	if p.clearAbandoned() || !run.failure.IsProperty() || run.Done != len(ops) {
 		return nil
 	}
 
@@ -31,23 +31,23 @@ func (p propertyRuns) writesBefore(failed occasion, n int) policy.Facts {
 	for around := range slices.Chunk(run.extraStates(), 2) {
 		places := p.changes(around[0], around[1])
 		written = ordered.Add(written, places...)
-		leavesValues = leavesValues || anyOverlaps(places, p.changes(p.empty, around[1]))
+		leavesValues = leavesValues || anyOverlaps(places, p.changes(p.emptyState, around[1]))
 	}
 
-	withoutCalls := p.run(p.inserted(failed.before, p.occasions[:n+1], func(session.Properties) check.Ops {
+	withoutCalls := p.run(p.opsWithCalls(failed.before, p.calls[:n+1], func(session.Properties) check.Ops {
 		return check.Ops{session.CaptureOnly}
 	}))
-	isWritten := func(s session.State) bool { return anyOverlaps(p.changes(p.empty, s), written) }
+	isWritten := func(s session.State) bool { return anyOverlaps(p.changes(p.emptyState, s), written) }
 	return policy.Facts{
-		policy.Repeatable:   true,
-		policy.WritesState:  slices.ContainsFunc(withoutCalls.extraStates(), isWritten),
-		policy.LeavesValues: leavesValues,
-		policy.WritesUnseen: written == nil || hasUnreadStorage(&p.survey),
+		policy.FailsOnlyAfterEntry: true,
+		policy.WritesState:         slices.ContainsFunc(withoutCalls.extraStates(), isWritten),
+		policy.LeavesValues:        leavesValues,
+		policy.WritesUnseen:        written == nil || hasUnreadStorage(&p.survey),
 	}
 }
 
 // extraStates returns the states that were read by CaptureOnly.
-func (r *result) extraStates() []session.State {
+func (r *runResult) extraStates() []session.State {
 	isCompared := func(s session.State) bool { return s.Image == r.Cut || s.Image == r.End }
 	return slices.DeleteFunc(slices.Clone(r.States), isCompared)
 }
@@ -56,16 +56,16 @@ func (r *result) extraStates() []session.State {
 // for its own, as those of pebble are.
 func hasUnreadStorage(s *image.Survey) bool { return s.Store || s.Files && !s.Database }
 
-// noteUnclear makes the search undecided for a failure that writes may have caused, unless it is accepted.
-func (p propertyRuns) noteUnclear(f *session.Failure) {
+// noteUndecidedFailure makes the search undecided for a failure that writes may have caused, unless it is accepted.
+func (p propertyRuns) noteUndecidedFailure(f *session.Failure) {
 	if !p.options.Accepted.Accepts(accept.In(accept.Property, f.Method)) {
 		p.ledger.undecided(f.Method + " fails only after earlier calls of properties. Either it has found a " +
 			"defect, such as a stale cache, or those calls have damaged the state: let them drain only copies")
 	}
 }
 
-// noteExcused shows the first failure of each property that is put down to the writes of properties.
-func (p propertyRuns) noteExcused(f *session.Failure) {
+// noteCausedByWrites shows the first failure of each property that is put down to the writes of properties.
+func (p propertyRuns) noteCausedByWrites(f *session.Failure) {
 	l, key := p.ledger, defectKey{check: "excused", area: f.Method}
 	l.update(func() {
 		if !l.known[key] {

@@ -21,14 +21,14 @@ func localSums(s session.State) map[string]uint64 {
 }
 
 // localSum returns one hash for the local fields at the end of a run.
-func (r *result) localSum() (sum uint64) {
+func (r *runResult) localSum() (sum uint64) {
 	for _, survey := range r.lastState().Surveys {
 		sum = image.Mix(sum, survey.MarkedSum)
 	}
 	return sum
 }
 
-func (r *result) lastState() session.State {
+func (r *runResult) lastState() session.State {
 	if len(r.States) == 0 {
 		return session.State{}
 	}

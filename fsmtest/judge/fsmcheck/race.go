@@ -29,7 +29,7 @@ const (
 	leastRaceTime = 10 * time.Second
 )
 
-func named(name string) func(protocol.Getter) bool {
+func isGetterNamed(name string) func(protocol.Getter) bool {
 	return func(g protocol.Getter) bool { return g.Name == name }
 }
 
@@ -43,7 +43,7 @@ type raceQueue struct {
 }
 
 // offerToRace queues a runner's current log. plain is its uninterrupted run, or nil.
-func (s *search) offerToRace(rn *runner, judged script, plain *result) {
+func (s *search) offerToRace(rn *runner, judged script, plain *runResult) {
 	if !s.options.Race || plain == nil {
 		return
 	}
@@ -72,13 +72,13 @@ type racer struct {
 	*runner
 	passes int
 	// getters has those that have neither raced, nor failed when called alone. dropped names the latter.
-	getters []protocol.Getter
-	dropped []string
-	// broken names those that panic once Restore has returned.
-	broken []string
-	// called says for getters, and for the pairings of Persist that were tried, whether they have overlapped a writer.
+	getters        []protocol.Getter
+	failingGetters []string
+	// brokenByRestore names those that panic once Restore has returned.
+	brokenByRestore []string
+	// overlapped says for getters, and for the pairings of Persist that were tried, whether they have overlapped a writer.
 	// reported has the keys of races and failures, and hung the pairings that have reached the time limit.
-	called, reported, hung map[string]bool
+	overlapped, reported, hung map[string]bool
 	// skipsCleanups is set once one has failed. It may wait for a transaction that a getter has returned.
 	skipsCleanups bool
 	began         time.Time
@@ -108,7 +108,7 @@ func (s *search) race(ctx context.Context) {
 	}
 
 	r := &racer{runner: s.newRunner(ctx, filepath.Join(s.options.Scratch, "race")), passes: searchPasses,
-		getters: s.program.Race.Getters, called: map[string]bool{}, reported: map[string]bool{},
+		getters: s.program.Race.Getters, overlapped: map[string]bool{}, reported: map[string]bool{},
 		hung: map[string]bool{}, began: time.Now()}
 	defer r.close()
 	r.baseline = *q.baseline
@@ -121,13 +121,13 @@ func (s *search) race(ctx context.Context) {
 		if r.isLate() || r.isDone() {
 			break
 		}
-		r.take(next)
+		r.startJob(next)
 		if r.raceLog(next.scripts[0]) {
 			s.tally.stats.Raced++
 		}
 		s.update(s.reportProgress)
 	}
-	r.conclude()
+	r.reportUnraced()
 }
 
 func (r *racer) isDone() bool { return r.ctx.Err() != nil || r.ledger.isDecided() }
@@ -138,8 +138,8 @@ func (r *racer) isLate() bool {
 	return limit > 0 && r.search.tally.stats.Raced > 0 && time.Since(r.began) > max(limit/2, leastRaceTime)
 }
 
-// conclude enters what was not raced.
-func (r *racer) conclude() {
+// reportUnraced enters what was not raced.
+func (r *racer) reportUnraced() {
 	l := r.ledger
 	withApply := pairingText(protocol.Pairing{Persists: true})
 	withRestore := pairingText(protocol.Pairing{Persists: true, Restores: true})
@@ -148,13 +148,13 @@ func (r *racer) conclude() {
 		return
 	case r.ctx.Err() != nil:
 		l.undecided("the search was interrupted")
-	case !r.called[withApply] && !r.called[withRestore]:
+	case !r.overlapped[withApply] && !r.overlapped[withRestore]:
 		l.undecided("Persist could not be run under the race detector")
 	}
 
 	for _, text := range []string{withApply, withRestore} {
 		// A saved log that is too short for a pairing has not raced in it.
-		if hasRun, wasTried := r.called[text]; !hasRun && !r.reported[text] && (wasTried || !r.options.RepeatsRace) {
+		if hasRun, wasTried := r.overlapped[text]; !hasRun && !r.reported[text] && (wasTried || !r.options.RepeatsRace) {
 			l.caveat("the race detector never saw " + text)
 		}
 	}
@@ -164,15 +164,15 @@ func (r *racer) conclude() {
 
 	var uncalled []string
 	for _, g := range r.getters {
-		if !r.called[g.Name] {
+		if !r.overlapped[g.Name] {
 			uncalled = ordered.Add(uncalled, g.Name)
 		}
 	}
-	if r.dropped != nil {
-		l.caveat("getters that block or panic were not raced: " + listOf(r.dropped))
+	if r.failingGetters != nil {
+		l.caveat("getters that block or panic were not raced: " + listOf(r.failingGetters))
 	}
-	if r.broken != nil {
-		l.caveat("getters that panic after Restore were not raced with it: " + listOf(r.broken))
+	if r.brokenByRestore != nil {
+		l.caveat("getters that panic after Restore were not raced with it: " + listOf(r.brokenByRestore))
 	}
 	if uncalled != nil {
 		l.caveat("getters for which no receiver or arguments were found were not raced: " + listOf(uncalled))
@@ -194,7 +194,7 @@ func (r *racer) raceLog(s script) (hasRaced bool) {
 				break
 			}
 
-			t := r.try(s, p, r.passes)
+			t := r.runPasses(s, p, r.passes)
 			hasRaced = hasRaced || t.hasOverlapped || t.races != nil
 			r.reportAll(s, p, t.races)
 			if f := t.failure; f != nil && before == len(r.getters) && !r.isDone() {
@@ -209,21 +209,21 @@ func (r *racer) raceLog(s script) (hasRaced bool) {
 // dropFailingGetters calls the getters alone, on a machine of their own: those calls fill its caches.
 func (r *racer) dropFailingGetters(s script) {
 	fails := func(getters ...protocol.Getter) bool {
-		return r.try(s, protocol.Pairing{Getters: getters, IsSerial: true}, 1).failure != nil
+		return r.runPasses(s, protocol.Pairing{Getters: getters, IsSerial: true}, 1).failure != nil
 	}
 	if len(r.getters) == 0 || !fails(r.getters...) || fails() {
 		return
 	}
 	for _, g := range r.getters {
 		if fails(g) && !r.isDone() {
-			r.dropped = ordered.Add(r.dropped, g.Name)
+			r.failingGetters = ordered.Add(r.failingGetters, g.Name)
 			r.leaveOut(g.Name)
 		}
 	}
 }
 
 func (r *racer) leaveOut(getter string) {
-	r.getters = slices.DeleteFunc(slices.Clone(r.getters), named(getter))
+	r.getters = slices.DeleteFunc(slices.Clone(r.getters), isGetterNamed(getter))
 }
 
 // raceTrial is the outcome of the passes of one pairing.
@@ -235,8 +235,8 @@ type raceTrial struct {
 	snapshots map[int][]byte
 }
 
-// try runs passes in a new process, since the detector reports each race only once.
-func (r *racer) try(s script, p protocol.Pairing, passes int) (t raceTrial) {
+// runPasses runs passes in a new process, since the detector reports each race only once.
+func (r *racer) runPasses(s script, p protocol.Pairing, passes int) (t raceTrial) {
 	t.snapshots = map[int][]byte{}
 	var output raceOutput
 	r.host.Output = io.MultiWriter(&output, r.options.Output)
@@ -256,7 +256,7 @@ func (r *racer) try(s script, p protocol.Pairing, passes int) (t raceTrial) {
 
 func (r *racer) runPass(s script, p protocol.Pairing, t *raceTrial) {
 	// OtherInit keeps each sync.Pool empty. A buffer that fmt or a codec passes on would order two calls.
-	run := r.begin(&result{OtherInit: true})
+	run := r.beginSession(&runResult{OtherInit: true})
 	defer func() {
 		if r.skipsCleanups {
 			run.Kill()
@@ -290,13 +290,13 @@ func (r *racer) runPass(s script, p protocol.Pairing, t *raceTrial) {
 		var out protocol.Overlapped
 		out, t.failure = run.Overlap(session.Apply{Entries: entries, At: at}, step)
 		for _, name := range out.Readers {
-			r.called[name] = r.called[name] || !p.IsSerial
+			r.overlapped[name] = r.overlapped[name] || !p.IsSerial
 			t.hasOverlapped = true
 		}
 		if step.Persists {
-			r.called[pairingText(p)] = r.called[pairingText(p)] || len(out.Readers) > 0
+			r.overlapped[pairingText(p)] = r.overlapped[pairingText(p)] || len(out.Readers) > 0
 		}
-		r.broken = ordered.Add(r.broken, out.Broken...)
+		r.brokenByRestore = ordered.Add(r.brokenByRestore, out.Broken...)
 
 		at += len(entries)
 		if out.Saved != nil {

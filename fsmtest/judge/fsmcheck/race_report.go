@@ -129,7 +129,7 @@ func accessOf(b *fsmprogram.RaceBuild, verb, stack, creation string) access {
 	depth := len(framePattern.FindAllString(stack, -1))
 	for i, m := range framePattern.FindAllStringSubmatch(stack+creation, -1) {
 		function, file := path.Base(decoration.ReplaceAllString(m[1], "")), b.UserFile(m[2])
-		if _, name, _ := strings.Cut(function, "."); slices.ContainsFunc(b.Getters, named(name)) {
+		if _, name, _ := strings.Cut(function, "."); slices.ContainsFunc(b.Getters, isGetterNamed(name)) {
 			getter = name
 		}
 

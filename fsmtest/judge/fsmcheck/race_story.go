@@ -23,8 +23,8 @@ func (c race) severity(failOn bool) policy.Severity {
 		policy.AccessInTestFile: c.inTestFile(), policy.RaftOverlaps: c.raftOverlaps()}})
 }
 
-// name returns the name by which a directive accepts c. That of a warning covers no violation.
-func (c race) name() accept.Finding {
+// acceptName returns the name by which a directive accepts c. That of a warning covers no violation.
+func (c race) acceptName() accept.Finding {
 	switch reader := c[0].method; {
 	case c.inTestFile():
 		return accept.In(accept.Race, reader+" in a test file")
@@ -75,7 +75,7 @@ func (r *racer) reportAll(s script, p protocol.Pairing, races []race) {
 
 	for _, g := range r.getters {
 		alone := protocol.Pairing{Getters: []protocol.Getter{g}, Restores: p.Restores}
-		for _, found := range r.try(s, alone, r.passes).races {
+		for _, found := range r.runPasses(s, alone, r.passes).races {
 			r.report(s, alone, found)
 			unnamed = slices.DeleteFunc(unnamed, func(c race) bool { return c.inTestFile() == found.inTestFile() })
 		}
@@ -91,18 +91,18 @@ func (r *racer) report(s script, p protocol.Pairing, found race) {
 	if !found.inTestFile() {
 		r.leaveOut(found[0].method)
 	}
-	if r.reported[key] || l.isDecided() || l.options.Accepted.Accepts(found.name()) {
+	if r.reported[key] || l.isDecided() || l.options.Accepted.Accepts(found.acceptName()) {
 		return
 	}
 	r.reported[key] = true
 
-	k := shrinker{best: s, until: time.Now().Add(raceShrinkTime / time.Duration(len(r.reported)))}
+	k := shrinker{best: s, deadline: time.Now().Add(raceShrinkTime / time.Duration(len(r.reported)))}
 	k.fails = func(shorter script) (script, bool) {
-		races := r.try(shorter, p, searchPasses).races
+		races := r.runPasses(shorter, p, searchPasses).races
 		i := slices.IndexFunc(races, func(c race) bool { return c.headline() == key })
 
 		// A replay does not race a log that fails by itself.
-		if i < 0 || r.try(shorter, protocol.Pairing{IsSerial: true}, 1).failure != nil {
+		if i < 0 || r.runPasses(shorter, protocol.Pairing{IsSerial: true}, 1).failure != nil {
 			return shorter, false
 		}
 		found = races[i]
@@ -126,7 +126,7 @@ func (r *racer) describe(s script, p protocol.Pairing, c race) *Violation {
 	story.Print(s.Apply(0, len(s.Entries))...)
 	story.Add("at each step: %s", pairingText(p))
 
-	v := &Violation{Problem: fsmlog.Races, Key: c.headline(), Headline: c.headline(), Findings: []accept.Finding{c.name()},
+	v := &Violation{Problem: fsmlog.Races, Key: c.headline(), Headline: c.headline(), Findings: []accept.Finding{c.acceptName()},
 		Steps: story.Steps, Log: fsmlog.FromScript(s, r.job.clock), Generated: generatedNumbers(s, r.inputs.IsGeneratedAt),
 		NeedsFailOn: c.severity(r.options.FailOnRaces) != c.severity(false)}
 	v.Log.Name = r.job.name

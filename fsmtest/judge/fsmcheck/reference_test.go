@@ -80,7 +80,7 @@ func comparisonTable() [][]string {
 		}
 
 		output := resultText(policy.Output, c.Traits...)
-		database := resultText(policy.Memory, append(slices.Clip(c.Traits), policy.Stored)...)
+		database := resultText(policy.Memory, append(slices.Clip(c.Traits), policy.InDatabase)...)
 		if database == output && strings.Contains(output, ";") {
 			database = "as in output"
 		}
@@ -131,7 +131,7 @@ func upgradeTable(t *testing.T) [][]string {
 	rules := []*upgradeRule{
 		outcomeChanges, oldLogFails, oldSnapshotFails, upgradedFails, oldDataIsInvalid, dataIsLost, stateDiffers,
 		repliesDiffer, statesDrift, effectDiffers, oldDiskDiffers, killedStartDiffers, killedOldDiffers, rollbackFails,
-		rollbackDiffers, valueIsLost, replyChanges, newStateDiffers, stampDiffers, encodingDiffers, oldDiskMayDiffer,
+		rollbackDiffers, valueIsLost, replyChanges, newStateDiffers, emptyStateDiffers, encodingDiffers, oldDiskMayDiffer,
 		newIsStricter, newEntryFails,
 	}
 	source, err := os.ReadFile("upgrade_rule.go")
@@ -142,7 +142,7 @@ func upgradeTable(t *testing.T) [][]string {
 	rows := [][]string{{"name", "finding", "result"}}
 	for _, r := range rules {
 		result := conditionalText(func(condition policy.Fact) policy.Severity {
-			x := exchange{pair: &pair{search: &upgradeSearch{failOnRollback: condition == policy.FailOnRollback}}}
+			x := upgradeTrial{versionPair: &versionPair{search: &upgradeSearch{failOnRollback: condition == policy.FailOnRollback}}}
 			return x.severityOf(&mismatch{rule: r}, condition == policy.FailOnDifferences)
 		})
 		finding := r.headline
@@ -169,7 +169,7 @@ func resultText(subject policy.Subject, given ...policy.Fact) string {
 // userConditions are the facts that follow from a user's flags and source.
 var userConditions = []policy.Fact{policy.FailOnPanics, policy.FailOnRaces,
 	policy.FailOnDifferences, policy.FailOnRollback, policy.CallsBarrier, policy.TakesConfigurations,
-	policy.CallsRestore, policy.Saved}
+	policy.CallsRestore, policy.HeldBySnapshots}
 
 // conditionalText describes a default severity, and the conditions that raise it.
 func conditionalText(severityIf func(policy.Fact) policy.Severity) string {

@@ -18,7 +18,7 @@ type relinker struct {
 	*runner
 	k *shrinker
 	// base returns the base run of that script.
-	base func() *result
+	base func() *runResult
 	// isCautious keeps recorded commands as they are, and makes no guesses.
 	isCautious bool
 }
@@ -40,7 +40,7 @@ var counterName = regexp.MustCompile(`(?i)(ids?|rev|revision|version|seq|number)
 
 // mayRewrite is false for a script of recorded entries. A rewritten one counts as generated, which weakens a finding.
 func (r relinker) mayRewrite() bool {
-	mayRun := !r.isAbandoned() && time.Now().Before(r.k.until)
+	mayRun := !r.isAbandoned() && time.Now().Before(r.k.deadline)
 	return mayRun && r.program.Rewrite != nil && r.inputs.HasGenerated(r.k.best)
 }
 
@@ -102,8 +102,8 @@ func (r relinker) Try(gone relink.Removal, edit relink.Edit) bool {
 
 	s, shift := r.k.best.Without(gone.From, gone.To), gone.To-gone.From
 	ops := append(check.Ops{session.Open{}}, s.Apply(0, len(s.Entries))...) // they share the entries of s
-	run := &result{Environment: r.base().Environment, mayBeInvalid: true, ops: ops}
-	machine := r.begin(run)
+	run := &runResult{Environment: r.base().Environment, mayBeInvalid: true, ops: ops}
+	machine := r.beginSession(run)
 	replyOf := func(old int) relink.Reply {
 		if end := old - shift + 2; machine.Done < end && run.failure == nil { // with Open, and that entry
 			run.failure = machine.Do(ops[machine.Done:end]...)
@@ -119,6 +119,6 @@ func (r relinker) Try(gone relink.Removal, edit relink.Edit) bool {
 			})
 		}
 	}
-	r.finish(run, machine)
-	return !r.resume() && r.k.try(s)
+	r.endSession(run, machine)
+	return !r.clearAbandoned() && r.k.try(s)
 }

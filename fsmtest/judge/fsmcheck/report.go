@@ -79,7 +79,7 @@ func (r *report) absorbs(e *tableEntry) bool {
 		return false
 	}
 
-	checks := append(policy.Causes(e.name.Check), e.name.Check)
+	checks := append(policy.Causes(e.acceptName.Check), e.acceptName.Check)
 	isElsewhere := func(area string) bool {
 		return !slices.ContainsFunc(r.Findings, func(own accept.Finding) bool {
 			return slices.Contains(checks, own.Check) && own.Covers(accept.In(own.Check, subjectOf(area)))
@@ -90,11 +90,11 @@ func (r *report) absorbs(e *tableEntry) bool {
 	}
 
 	// One log may lose an element, and another only change it.
-	isSuspect := slices.Contains(r.suspects, e.name.Subject) ||
+	isSuspect := slices.Contains(r.suspects, e.acceptName.Subject) ||
 		e.check.Name == r.check.Name && overlaps(e.areas, r.suspectArea)
 	isOnlyCause := len(r.suspects) == 1 && isSuspect && slices.Contains(checks, r.check.Accept)
 	if isOnlyCause {
-		r.Findings = accept.Union(r.Findings, e.name)
+		r.Findings = accept.Union(r.Findings, e.acceptName)
 	}
 	return isOnlyCause
 }

@@ -93,8 +93,8 @@ type Violation struct {
 	// Field is set if only memory has shown the defect. Such violations follow the others.
 	Field *Field
 
-	// areas names the places in which two versions differ with that log.
-	areas []string
+	// causes names the places in which two versions differ with that log.
+	causes []string
 }
 
 // Field is a row in the table of the fields that differ with no consequence found.

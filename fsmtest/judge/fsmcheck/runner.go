@@ -20,8 +20,8 @@ import (
 const (
 	// callLimit is the time after which a call hangs. lockstepFSM may also wait for the process and TestMain to start.
 	callLimit, startLimit = 10 * time.Second, 90 * time.Second
-	// blockedEvidence is the number of runs after which a slow Apply counts as blocked by an open snapshot.
-	blockedEvidence = 3
+	// enoughBlockedRuns is the number of runs after which a slow Apply counts as blocked by an open snapshot.
+	enoughBlockedRuns = 3
 )
 
 // runner makes the runs of one job, and remembers what they show of the machine in general.
@@ -38,8 +38,8 @@ type runner struct {
 	baseline
 
 	// isolated gives each machine a process of its own.
-	isolated bool
-	waiting  waiting
+	isolated   bool
+	hangPolicy hangPolicy
 	// blockedRuns counts those in which an open snapshot has blocked a call.
 	blockedRuns int
 	// crashes counts the calls at which a process has ended by itself.
@@ -48,12 +48,12 @@ type runner struct {
 	explorer *walk.Explorer
 
 	// job is the current log, and logs its number among this runner's generated logs, or else among the others.
-	job                            job
-	logs, generatedLogs, otherLogs int
-	// acceptsEntries is set once a machine has applied all entries of the current log.
-	acceptsEntries bool
-	// resaved has the results of resave for the current log.
-	resaved map[string]*result
+	job                                 job
+	logNumber, generatedLogs, otherLogs int
+	// entriesKnownGood is set once a machine has applied all entries of the current log.
+	entriesKnownGood bool
+	// restoreCache has the results of resave for the current log.
+	restoreCache map[string]*runResult
 	// abandoned ends the current log. Until resume clears it, each run fails at once.
 	abandoned *abandonment
 }
@@ -70,8 +70,8 @@ type settings struct {
 	mayBeInvalid bool
 }
 
-// result is a run with its outcome.
-type result struct {
+// runResult is a run with its outcome.
+type runResult struct {
 	session.Outcome
 	settings
 	ops check.Ops
@@ -79,22 +79,22 @@ type result struct {
 	failure *session.Failure
 	// suspects has the differences in memory that the run's last comparison with a base run has shown.
 	suspects []*finding
-	// refusal is the error of Snapshot that excuseEmptyState has taken out of failure, or nil.
-	refusal *session.Failure
+	// emptyStateError is the error of Snapshot that excuseEmptyState has taken out of failure, or nil.
+	emptyStateError *session.Failure
 	// unjudged says why its fault could not be judged, or is "".
 	unjudged policy.Fact
 }
 
 // isComplete reports whether the run has reached the end of its script. Its last snapshot may still have failed.
-func (r *result) isComplete() bool { return r.End != nil }
+func (r *runResult) isComplete() bool { return r.End != nil }
 
 // succeeded reports whether the entry at a position has been applied, and seems to have been accepted.
-func (r *result) succeeded(at int) bool {
+func (r *runResult) succeeded(at int) bool {
 	return r.Replies[at].Value != nil && !r.Replies[at].IsRejected
 }
 
 // dropsSnapshots reports whether the run has snapshots that fail or are not written. r may be nil.
-func (r *result) dropsSnapshots() bool {
+func (r *runResult) dropsSnapshots() bool {
 	return r != nil && count[session.DroppedSnapshot](r.ops)+count[session.FailedClose](r.ops) > 0
 }
 
@@ -126,7 +126,7 @@ func (s *search) probeFixtures(ctx context.Context, scratch string) {
 
 func (s *search) newRunner(ctx context.Context, dir string) *runner {
 	return &runner{ctx: ctx, search: s, program: s.program, options: s.options, inputs: s.inputs, ledger: s.ledger,
-		job: job{clock: s.schedule.Began.Round(0)}, resaved: map[string]*result{},
+		job: job{clock: s.schedule.Began.Round(0)}, restoreCache: map[string]*runResult{},
 		host: session.Host{Config: s.processConfig(dir)}}
 }
 
@@ -136,15 +136,15 @@ func (rn *runner) close() {
 	rn.search.update(func() { rn.search.observed.add(&rn.baseline) })
 }
 
-// take makes a log the current one.
-func (rn *runner) take(next job) {
+// startJob makes a log the current one.
+func (rn *runner) startJob(next job) {
 	rn.job = next
 	counter := &rn.otherLogs
 	if next.isGenerated() {
 		counter = &rn.generatedLogs
 	}
 	*counter++
-	rn.logs = *counter
+	rn.logNumber = *counter
 
 	rn.isolated = rn.isolated || rn.search.needsIsolation.Load()
 	rn.abandoned = nil
@@ -152,20 +152,20 @@ func (rn *runner) take(next job) {
 }
 
 // play runs a script on new machines.
-func (rn *runner) play(s script, r *check.Run) *result {
+func (rn *runner) play(s script, r *check.Run) *runResult {
 	return rn.playWith(s, r, settings{Environment: r.Environment, properties: r.Properties})
 }
 
-func (rn *runner) playWith(s script, r *check.Run, how settings) *result {
+func (rn *runner) playWith(s script, r *check.Run, how settings) *runResult {
 	how.mayBeInvalid = !rn.options.AfterModule && rn.inputs.HasGenerated(s)
-	return rn.withProperties(r.Ops(s), how.properties, func(ops check.Ops) *result {
-		return rn.excuseEmptyState(rn.execute(how, ops...))
+	return rn.withProperties(r.Ops(s), how.properties, func(ops check.Ops) *runResult {
+		return rn.ignoreEmptyStateError(rn.execute(how, ops...))
 	})
 }
 
 // inCurrentProcess returns an earlier result of a run, which may be nil, and repeats the run if its process has ended.
 // Only check.NewProcess knows what may differ between processes.
-func (rn *runner) inCurrentProcess(s script, r *check.Run, earlier *result) *result {
+func (rn *runner) inCurrentProcess(s script, r *check.Run, earlier *runResult) *runResult {
 	if earlier == nil || earlier.failure != nil || rn.isolated || rn.host.StillRuns(&earlier.Outcome) {
 		return earlier
 	}
@@ -176,30 +176,30 @@ func (rn *runner) inCurrentProcess(s script, r *check.Run, earlier *result) *res
 }
 
 // execute runs operations in a session of their own.
-func (rn *runner) execute(how settings, ops ...session.Op) *result {
-	run := &result{settings: how, ops: ops}
+func (rn *runner) execute(how settings, ops ...session.Op) *runResult {
+	run := &runResult{settings: how, ops: ops}
 	if rn.isAbandoned() {
 		run.failure = &session.Failure{At: -1, Text: "the log is abandoned"}
 		return run
 	}
 
-	s := rn.begin(run)
+	s := rn.beginSession(run)
 	run.failure = s.Do(ops...)
-	rn.finish(run, s)
+	rn.endSession(run, s)
 	return run
 }
 
-// begin returns the session for a run. finish must follow.
-func (rn *runner) begin(run *result) *session.Session {
+// beginSession returns the session for a run. finish must follow.
+func (rn *runner) beginSession(run *runResult) *session.Session {
 	o := session.Options{Environment: run.Environment, WatchesFiles: run.watchesFiles, Isolated: rn.isolated,
-		Clock: rn.job.clock, Limit: rn.waiting.limit(), StartTime: startLimit, OverlapTime: 500 * time.Millisecond,
+		Clock: rn.job.clock, Limit: rn.hangPolicy.limit(), StartTime: startLimit, OverlapTime: 500 * time.Millisecond,
 		Bootstrap: rn.bootstrap, BootstrapsAtZero: rn.bootstrapsAtZero(), Covers: run.covers,
 		MayChangeEntries: func() bool { return rn.options.Accepted.Accepts(changedEntry) },
 		OnTiming:         func(t session.Timing) { rn.search.pace.add(rn.program, t) }}
 
 	// The constructor may choose a port, so each job has other random numbers.
 	o.Seed = uint64(crc32.ChecksumIEEE([]byte(filepath.Base(rn.host.Dir))))
-	if rn.blockedRuns >= blockedEvidence {
+	if rn.blockedRuns >= enoughBlockedRuns {
 		o.OverlapTime = 20 * time.Millisecond
 	}
 	if count[session.Getters](run.ops) > 0 {
@@ -213,7 +213,7 @@ func (rn *runner) begin(run *result) *session.Session {
 	// A story must name the entry at which a process has ended. So only runs that are likely to pass are pipelined.
 	switch {
 	case run.dropsSnapshots(), run.properties == check.AfterEachCall:
-	case rn.acceptsEntries && !rn.isolated:
+	case rn.entriesKnownGood && !rn.isolated:
 		o.MinPipeline = 1
 	case rn.job.source == schedule.Grown:
 		o.MinPipeline = fsmlog.LongestMix + 1
@@ -221,8 +221,8 @@ func (rn *runner) begin(run *result) *session.Session {
 	return session.New(rn.ctx, &rn.host, o)
 }
 
-// finish ends the session of a run, and draws the conclusions that do not depend on a check.
-func (rn *runner) finish(run *result, s *session.Session) {
+// endSession ends the session of a run, and draws the conclusions that do not depend on a check.
+func (rn *runner) endSession(run *runResult, s *session.Session) {
 	run.Outcome = s.Outcome // a denial in the last cleanup has caused nothing
 
 	// After a failed write, a machine may stop in any way.
@@ -243,7 +243,7 @@ func (rn *runner) finish(run *result, s *session.Session) {
 	}
 }
 
-func (rn *runner) learnFrom(run *result, s *session.Session) {
+func (rn *runner) learnFrom(run *runResult, s *session.Session) {
 	for _, state := range run.States {
 		rn.noteState(state)
 	}
@@ -257,23 +257,23 @@ func (rn *runner) learnFrom(run *result, s *session.Session) {
 	if run.WasBlocked {
 		rn.blockedRuns++
 	}
-	if run.WasBlocked && rn.blockedRuns == blockedEvidence {
+	if run.WasBlocked && rn.blockedRuns == enoughBlockedRuns {
 		rn.ledger.minorCaveat("an open snapshot blocks Apply or Restore")
 	}
 }
 
-// resave restores a snapshot into a new machine, and returns its state and its own snapshot.
-func (rn *runner) resave(saved []byte) *result {
+// restoreAndSave restores a snapshot into a new machine, and returns its state and its own snapshot.
+func (rn *runner) restoreAndSave(saved []byte) *runResult {
 	return rn.execute(settings{}, session.Open{}, session.Restore{Data: saved},
 		session.CaptureEnd, session.FinalSnapshot{})
 }
 
-// resaveOnce is like resave, but remembers its results.
-func (rn *runner) resaveOnce(saved []byte) *result {
-	if rn.resaved[string(saved)] == nil {
-		rn.resaved[string(saved)] = rn.resave(saved)
+// restoreAndSaveOnce is like resave, but remembers its results.
+func (rn *runner) restoreAndSaveOnce(saved []byte) *runResult {
+	if rn.restoreCache[string(saved)] == nil {
+		rn.restoreCache[string(saved)] = rn.restoreAndSave(saved)
 	}
-	return rn.resaved[string(saved)]
+	return rn.restoreCache[string(saved)]
 }
 
 // isolate gives each further machine a process of its own.
@@ -283,15 +283,15 @@ func (rn *runner) isolate(reason string) {
 	}
 	rn.isolated = true
 	rn.search.needsIsolation.Store(true)
-	clear(rn.resaved)
+	clear(rn.restoreCache)
 }
 
 // inNewProcesses calls f while each machine gets a process of its own.
 func (rn *runner) inNewProcesses(f func()) { rn.withIsolation(true, f) }
 
 func (rn *runner) withIsolation(isolated bool, f func()) {
-	wasIsolated, resaved := rn.isolated, rn.resaved
-	rn.isolated, rn.resaved = isolated, map[string]*result{}
+	wasIsolated, resaved := rn.isolated, rn.restoreCache
+	rn.isolated, rn.restoreCache = isolated, map[string]*runResult{}
 	f()
-	rn.isolated, rn.resaved = wasIsolated, resaved
+	rn.isolated, rn.restoreCache = wasIsolated, resaved
 }

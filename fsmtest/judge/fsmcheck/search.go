@@ -25,11 +25,11 @@ func Search(ctx context.Context, p *fsmprogram.Program, logs []fsmlog.Log, o Opt
 	s := newSearch(p, logs, o)
 	s.probeFixtures(ctx, o.Scratch)
 
-	if err := s.runJobs(ctx, logs, func(ctx context.Context, name string) error {
+	if err := s.runWorkers(ctx, logs, func(ctx context.Context, name string) error {
 		j := &judge{runner: s.newRunner(ctx, filepath.Join(o.Scratch, name)), stuck: map[stuckCheck]bool{}}
 		defer j.close()
 		if err := j.learnBaseline(); err != nil {
-			return s.unlessDenied(j.abandoned, err)
+			return s.errorUnlessDenied(j.abandoned, err)
 		}
 		return s.eachJob(ctx, j.runJob)
 	}); err != nil {
@@ -67,7 +67,7 @@ type search struct {
 	schedule schedule.Schedule
 	sources
 	tally    *tally
-	observed observations
+	observed baselineSummary
 	races    raceQueue
 }
 
@@ -90,8 +90,8 @@ func (s *search) update(change func()) {
 	change()
 }
 
-// runJobs validates logs, and calls work on a goroutine for each job. It returns an error only if there is no result.
-func (s *search) runJobs(ctx context.Context, logs []fsmlog.Log,
+// runWorkers validates logs, and calls work on a goroutine for each job. It returns an error only if there is no result.
+func (s *search) runWorkers(ctx context.Context, logs []fsmlog.Log,
 	work func(ctx context.Context, name string) error) error {
 	for _, log := range logs {
 		if err := fsmlog.CheckConfigurations(log); err != nil {
@@ -114,13 +114,13 @@ func (s *search) runJobs(ctx context.Context, logs []fsmlog.Log,
 	recording.Wait()
 
 	stats, l := &s.tally.stats, s.ledger
-	stats.Reached -= s.given.cut
+	stats.Reached -= s.given.unfinished
 	if ctx.Err() != nil {
 		l.undecided("the search was interrupted")
 		if stats.Judged+stats.Lost < stats.Given { // the other logs may have any kind
 			s.tally.kinds = nil
 		}
-	} else if err != nil && len(l.violations)+len(l.table) == 0 {
+	} else if err != nil && len(l.violations)+len(l.fieldTable) == 0 {
 		return err
 	} else if err != nil {
 		l.caveat("the search has ended early: " + err.Error())
@@ -128,9 +128,9 @@ func (s *search) runJobs(ctx context.Context, logs []fsmlog.Log,
 	return nil
 }
 
-// unlessDenied returns the error of a first machine. What the sandbox has denied may work outside of it, so that only
+// errorUnlessDenied returns the error of a first machine. What the sandbox has denied may work outside of it, so that only
 // makes the search undecided.
-func (s *search) unlessDenied(a *abandonment, err error) error {
+func (s *search) errorUnlessDenied(a *abandonment, err error) error {
 	if !a.is(startDenied) {
 		return err
 	}

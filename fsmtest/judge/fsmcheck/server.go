@@ -58,7 +58,7 @@ func (rn *runner) doubtsStart(skipsRestore bool, otherFails func() bool) bool {
 }
 
 // dependsOnSkipOption reports whether a run of a check has a start that NoSnapshotRestoreOnStart changes.
-func dependsOnSkipOption(c *check.Check, run *result) bool {
+func dependsOnSkipOption(c *check.Check, run *runResult) bool {
 	if c.Plan != nil {
 		return c.Plan.In != check.InInstall && run.hasFault() && run.Interruptions[0].HasSnapshot
 	}
@@ -78,7 +78,7 @@ func (c *comparison) hasDoubtfulStart() bool {
 func (c *comparison) otherStartFails() bool {
 	opposite := c.check.OtherStart()
 	if opposite.Plan != nil {
-		return c.runInstead(opposite.Other).isBroken
+		return c.runInstead(opposite.Other).fails
 	}
 	if !opposite.Fits(c.script) {
 		return false
@@ -86,7 +86,7 @@ func (c *comparison) otherStartFails() bool {
 
 	instead := &comparison{judge: c.judge, check: opposite, script: c.script, isDoubtful: new(false)}
 	instead.base, instead.other = c.runsOf(opposite, c.script, nil)
-	return slices.ContainsFunc(instead.collect(), func(f *finding) bool { return isViolation(f) || isRowOfData(f) })
+	return slices.ContainsFunc(instead.collect(), func(f *finding) bool { return isViolation(f) || isDataFieldDiff(f) })
 }
 
 // serverAdvice names the line of the server on which a finding depends, or returns nil.
@@ -95,7 +95,7 @@ func (nr narrator) serverAdvice(f *finding) []string {
 	switch {
 	case f.check.Has(policy.NeedsRaftRestore):
 		return lineAdvice(p.CallsRestore, "calls Raft.Restore", warns)
-	case f.check.Has(policy.NeedsBarrier) && !nr.facts.TakesConfigurations():
+	case f.check.Has(policy.NeedsBarrier) && !nr.machine.TakesConfigurations():
 		return lineAdvice(p.CallsBarrier, "calls Raft.Barrier", warns)
 	case dependsOnSkipOption(f.check, f.other) && (f.check.SkipsRestore() || nr.skipsRestore()):
 		return lineAdvice(p.SkipsRestoreOnStart, setsSkipOption, warns)

@@ -13,12 +13,12 @@ type shrinker struct {
 	// best is the shortest script that has failed.
 	best script
 	// fails reports whether a script still shows the finding, and returns the part of it that does.
-	fails func(script) (script, bool)
-	until time.Time
+	fails    func(script) (script, bool)
+	deadline time.Time
 }
 
 func (k *shrinker) try(s script) bool {
-	if time.Now().After(k.until) {
+	if time.Now().After(k.deadline) {
 		return false
 	}
 	shown, fails := k.fails(s)
@@ -33,7 +33,7 @@ func (k *shrinker) length() int { return len(k.best.Entries) }
 // removeRanges tries ranges of ever smaller sizes. A script that fails only sometimes gets retries.
 func (k *shrinker) removeRanges(retries int) {
 	for from, to := range ddmin.Minimal(k.length) {
-		if time.Now().After(k.until) {
+		if time.Now().After(k.deadline) {
 			return
 		}
 		s := k.best.Without(from, to)
@@ -75,8 +75,8 @@ func (k *shrinker) removePairs() {
 	}
 }
 
-// removeEvents tries one term, and no gaps. The story shows those that the finding needs.
-func (k *shrinker) removeEvents() {
+// removeTermsAndGaps tries one term, and no gaps. The story shows those that the finding needs.
+func (k *shrinker) removeTermsAndGaps() {
 	for _, even := range []func(e *entry, before entry){
 		func(e *entry, before entry) { e.Term = before.Term },
 		func(e *entry, before entry) { e.Index = before.Index + 1 + min(1, e.Term-before.Term) }, // the leader's no-op

@@ -44,7 +44,7 @@ func newSources(s *search) sources {
 			schedule.Generated: generated,
 			schedule.Grown:     grown,
 			schedule.Faults:    faults,
-			schedule.Suspects:  suspects{generated},
+			schedule.Suspects:  suspectLogs{generated},
 		}}
 }
 

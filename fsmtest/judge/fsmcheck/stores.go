@@ -31,9 +31,9 @@ func (l *ledger) acceptsAlias(f *finding, d image.Difference) bool {
 	})
 }
 
-// offered returns the name of some differences for a report, which must know whether it would hide a database. The
+// markIfHidesDatabase returns the name of some differences for a report, which must know whether it would hide a database. The
 // bytes of snapshots are all that shows an unread one. A name with shapes covers no rows.
-func offered(name accept.Finding, s *image.Survey, differences ...image.Difference) accept.Finding {
+func markIfHidesDatabase(name accept.Finding, s *image.Survey, differences ...image.Difference) accept.Finding {
 	name.HidesDatabase = name.Subject == bytesArea && s.Store ||
 		name.Shapes == 0 && slices.ContainsFunc(differences, image.Difference.NamesDatabase)
 	return name

@@ -23,7 +23,7 @@ func TestPendingWritesLeaveTheSearchUndecided(t *testing.T) {
 	} {
 		var b baseline
 		b.noteState(session.State{OnlyApplied: c.onlyApplied, Surveys: []image.Survey{{Pending: c.pending}}})
-		var o observations
+		var o baselineSummary
 		o.add(&b)
 		if got := o.pendingWrites(); (got != nil) != c.want {
 			t.Errorf("%s: got %q", name, got)
@@ -69,7 +69,7 @@ func TestUpgradeReportsOpenTransactions(t *testing.T) {
 func TestACounterExcusesNoBytesBesideProvisionalRows(t *testing.T) {
 	rn := &runner{options: &Options{}, ledger: &ledger{}, survey: image.Survey{Store: true}}
 	for _, rowsDiffer := range []bool{false, true} {
-		c := comparison{judge: &judge{runner: rn}, check: check.Restore, base: &result{}, other: &result{},
+		c := comparison{judge: &judge{runner: rn}, check: check.Restore, base: &runResult{}, other: &runResult{},
 			suspects: []*finding{{area: "applied"}},
 			found:    []*finding{{differences: []image.Difference{{Provisional: rowsDiffer}}}}}
 		if got := c.bytesShowState(); got != rowsDiffer {
@@ -90,7 +90,7 @@ func TestNamesThatHideADatabase(t *testing.T) {
 		{kind: bytesArea},
 	} {
 		d := image.Difference{Kind: c.kind, Resident: c.kind != bytesArea}
-		if got := offered(NameOf(accept.Restore, d), &image.Survey{Store: c.isUnread}, d); got.HidesDatabase != c.want {
+		if got := markIfHidesDatabase(NameOf(accept.Restore, d), &image.Survey{Store: c.isUnread}, d); got.HidesDatabase != c.want {
 			t.Errorf("%+v: got %t", c, got.HidesDatabase)
 		}
 	}

@@ -45,7 +45,7 @@ func (nr narrator) describe(f *finding) *Violation {
 	}
 
 	for _, one := range all {
-		v.Findings = ordered.Add(v.Findings, offered(one.name(), &nr.survey, one.differences...))
+		v.Findings = ordered.Add(v.Findings, markIfHidesDatabase(one.acceptName(), &nr.survey, one.differences...))
 	}
 	if f.failure.Is(session.ChangedResult) {
 		v.Differences = []string{nr.withoutFolder(changeText(f.failure.Response.Changed))}
@@ -59,8 +59,8 @@ func (nr narrator) describe(f *finding) *Violation {
 	return v
 }
 
-// describeRow tells a difference in memory, without the others of its runs.
-func (nr narrator) describeRow(f finding) *Violation {
+// describeFieldDiff tells a difference in memory, without the others of its runs.
+func (nr narrator) describeFieldDiff(f finding) *Violation {
 	f.related = nil
 	v := nr.describe(&f)
 	v.Key = "field " + f.field.name
@@ -87,7 +87,7 @@ func (nr narrator) differenceLines(all []*finding) (lines []string) {
 // causesAndEffects returns the differences in memory that came before a violation, and then its own.
 func (nr narrator) causesAndEffects(causes, effects []*finding) []string {
 	others := slices.DeleteFunc(slices.Clone(effects), func(f *finding) bool {
-		return f.where == inSnapshot && slices.ContainsFunc(causes, func(g *finding) bool { return g.area == f.area })
+		return f.where == inRestoredState && slices.ContainsFunc(causes, func(g *finding) bool { return g.area == f.area })
 	})
 
 	lines := nr.differenceLines(causes)
@@ -156,8 +156,8 @@ func (nr narrator) failureText(f *session.Failure) string {
 	return fmt.Sprintf("%s failed: %s%s", f.Method, display.Shortened(nr.withoutFolder(f.Text)), atClause(f))
 }
 
-// endText returns a crash or a hang as the reason for abandoning a log.
-func endText(f *session.Failure) string { return fmt.Sprintf("%v %v", f.Op, f.Err) }
+// noResponseText returns a crash or a hang as the reason for abandoning a log.
+func noResponseText(f *session.Failure) string { return fmt.Sprintf("%v %v", f.Op, f.Err) }
 
 func atClause(f *session.Failure) string {
 	if f.Response.Stack == "" {
@@ -190,8 +190,8 @@ func (nr narrator) differenceText(f *finding, d image.Difference) string {
 	place := PathText(d.Path)
 	switch f.where {
 	case inReplies:
-		place = replyPlace(f.script, f.reply, d.Path)
-	case inSnapshot:
+		place = replyPlace(f.script, f.replyAt, d.Path)
+	case inRestoredState:
 		if f.check.Plan != nil { // its story may have another Restore, or none
 			place += ", in a snapshot at the end"
 		} else {
@@ -217,7 +217,7 @@ func replyPlace(s script, at int, path string) string {
 
 // commandText returns the call for a command. reply may be nil.
 func (nr narrator) commandText(e entry, reply *image.Image) string {
-	text := fmt.Sprintf("%v(%s)", session.Apply{Entries: []entry{e}}.Method(nr.facts), nr.entryText(e))
+	text := fmt.Sprintf("%v(%s)", session.Apply{Entries: []entry{e}}.Method(nr.machine), nr.entryText(e))
 	if reply != nil {
 		text += " → " + nr.withoutFolder(reply.String())
 	}
@@ -227,7 +227,7 @@ func (nr narrator) commandText(e entry, reply *image.Image) string {
 // steps tells the operations of a finding's other run, with the replies of its base.
 func (nr narrator) steps(f *finding) []session.Step {
 	story := session.Story{Log: f.script.Entries, Command: func(at int) string {
-		return nr.commandText(f.script.Entries[at], f.shownReply(at)) + f.contrastAt(at)
+		return nr.commandText(f.script.Entries[at], f.shownReply(at)) + f.otherOutcomeAt(at)
 	}}
 	story.Interruptions = cmp.Or(f.other, f.base).Interruptions
 	if f.base.Bootstrapped {
@@ -240,9 +240,9 @@ func (nr narrator) steps(f *finding) []session.Step {
 	return story.Steps
 }
 
-// contrastAt returns the text that follows the base's reply to a command at which only the other run has failed, or "".
+// otherOutcomeAt returns the text that follows the base's reply to a command at which only the other run has failed, or "".
 // The failure of a batch does not show which of its entries is the cause.
-func (f *finding) contrastAt(at int) string {
+func (f *finding) otherOutcomeAt(at int) string {
 	isOfOther := f.failure != nil && f.other != nil && f.failure == f.other.failure
 	if !isOfOther || f.failure.At != at || len(f.failure.Entries) > 1 || f.base.Replies[at].Value == nil {
 		return ""
@@ -281,7 +281,7 @@ func (nr narrator) advice(f *finding) (advice []string) {
 	switch {
 	case f.failure != nil && nr.program.UnsetField(&f.failure.Response) != "":
 		return []string{metadata.UnsetAdvice(nr.program.UnsetField(&f.failure.Response))}
-	case f.isOfGuess:
+	case f.isDueToGuess:
 		return []string{command.GuessAdvice}
 	case f.check.Plan != nil:
 		return f.faultAdvice()
@@ -303,17 +303,17 @@ func (nr narrator) advice(f *finding) (advice []string) {
 			"Persist may fail too. Only Release is always called, so unlock there."}
 	case f.failure != nil && !f.check.AdvisesFailures:
 		return nil
-	case f.check == check.ConcurrentPersist && f.where == inMemory && f.severity == policy.Warning:
+	case f.check == check.ConcurrentPersist && f.where == inMemoryAtCut && f.severity == policy.Warning:
 		return []string{"Applying those entries again did no harm, and Persist may hold a lock."}
 	}
 
 	advice = []string{f.check.Advice}
-	if f.where == inBytes && len(f.suspects) == 0 {
+	if f.where == inSnapshotBytes && len(f.suspects) == 0 {
 		return append(advice, "Memory shows no difference, so the state is in a file or a store that cannot be read.")
 	}
 
 	// The directive would hide a violation's cause, and any other shape of a row.
-	if f.severity >= policy.Deferred || f.other == nil || f.where == inSnapshot {
+	if f.severity >= policy.Deferred || f.other == nil || f.where == inRestoredState {
 		return advice
 	}
 

@@ -10,38 +10,38 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// table has the differences that only memory has shown. A cache and a lost index look alike there, so the owner decides.
-type table []*tableEntry
+// fieldTable has the differences that only memory has shown. A cache and a lost index look alike there, so the owner decides.
+type fieldTable []*tableEntry
 
 // tableEntry is a field that has differed with one shape in one check. Those of a field make one row.
 type tableEntry struct {
-	name  accept.Finding
-	check *check.Check
-	// fits is as in memoryField.
-	fits     accept.Shapes
-	isScalar bool
+	acceptName accept.Finding
+	check      *check.Check
+	// acceptedBy is as in memoryField.
+	acceptedBy accept.Shapes
+	isScalar   bool
 	// areas has all paths at which it was seen.
 	areas   []string
 	example *Violation
 }
 
 func newTableEntry(f *finding, example *Violation) *tableEntry {
-	return &tableEntry{name: f.name(), check: f.check, fits: f.field.fits, isScalar: !f.field.isData,
+	return &tableEntry{acceptName: f.acceptName(), check: f.check, acceptedBy: f.field.acceptedBy, isScalar: !f.field.isData,
 		areas: []string{f.area}, example: example}
 }
 
-func (t table) has(field string) bool {
-	return slices.ContainsFunc(t, func(e *tableEntry) bool { return e.name.Subject == field })
+func (t fieldTable) has(field string) bool {
+	return slices.ContainsFunc(t, func(e *tableEntry) bool { return e.acceptName.Subject == field })
 }
 
 // accountsFor reports whether the table's lines would accept f, and then notes its path.
-func (t table) accountsFor(f *finding) bool {
+func (t fieldTable) accountsFor(f *finding) bool {
 	return f.isCoveredBy(func(name accept.Finding) bool {
 		// The line for an aftereffect may yet give way to one with another shape.
 		i := slices.IndexFunc(t, func(e *tableEntry) bool {
-			return e.name.Covers(name) && (!isAftereffect(e.fits) || isAftereffect(name.Shapes))
+			return e.acceptName.Covers(name) && (!isAftereffect(e.acceptedBy) || isAftereffect(name.Shapes))
 		})
-		if i >= 0 && isRow(f) {
+		if i >= 0 && isFieldDiff(f) {
 			t[i].areas = ordered.Add(t[i].areas, f.area)
 		}
 		return i >= 0
@@ -49,14 +49,14 @@ func (t table) accountsFor(f *finding) bool {
 }
 
 // rows returns a violation for each field. It leaves out the entries that belong to one of the reports.
-func (t table) rows(reports []*report) (rows []*Violation) {
+func (t fieldTable) rows(reports []*report) (rows []*Violation) {
 	t = slices.DeleteFunc(slices.Clone(t), func(e *tableEntry) bool {
 		return slices.ContainsFunc(reports, func(r *report) bool { return r.absorbs(e) })
 	})
 
-	var first table
+	var first fieldTable
 	for _, e := range t {
-		if !first.has(e.name.Subject) {
+		if !first.has(e.acceptName.Subject) {
 			first = append(first, e)
 		}
 	}
@@ -69,30 +69,30 @@ func (t table) rows(reports []*report) (rows []*Violation) {
 		field.OtherPaths = t.areasOf(field.Name)[1:]
 		v.Field = &field
 		v.Headline = first.headlineOf(e)
-		v.Findings, v.Line = t.linesOf(field.Name)
+		v.Findings, v.Line = t.directivesOf(field.Name)
 		rows = append(rows, &v)
 	}
 	return rows
 }
 
-func (t table) areasOf(field string) (areas []string) {
+func (t fieldTable) areasOf(field string) (areas []string) {
 	for _, e := range t {
-		if e.name.Subject == field {
+		if e.acceptName.Subject == field {
 			areas = ordered.Add(areas, e.areas...)
 		}
 	}
 	return areas
 }
 
-// linesOf returns the names of a field in all checks, and the first of the user's lines whose source it depends on.
-func (t table) linesOf(field string) (names []accept.Finding, source string) {
+// directivesOf returns the names of a field in all checks, and the first of the user's lines whose source it depends on.
+func (t fieldTable) directivesOf(field string) (names []accept.Finding, source string) {
 	for _, e := range t {
 		replaces := func(other *tableEntry) bool {
-			isAlike := other.name.Check == e.name.Check && other.name.Subject == field
-			return isAlike && isAftereffect(e.fits) && !isAftereffect(other.fits) && e.fits&other.name.Shapes != 0
+			isAlike := other.acceptName.Check == e.acceptName.Check && other.acceptName.Subject == field
+			return isAlike && isAftereffect(e.acceptedBy) && !isAftereffect(other.acceptedBy) && e.acceptedBy&other.acceptName.Shapes != 0
 		}
-		if e.name.Subject == field && !slices.ContainsFunc(t, replaces) {
-			names = accept.Union(names, e.name)
+		if e.acceptName.Subject == field && !slices.ContainsFunc(t, replaces) {
+			names = accept.Union(names, e.acceptName)
 			source = cmp.Or(source, e.check.Site.Line)
 		}
 	}
@@ -100,7 +100,7 @@ func (t table) linesOf(field string) (names []accept.Finding, source string) {
 }
 
 // headlineOf returns the sentence that an entry shares with the others of its cause. Scripts match both forms.
-func (t table) headlineOf(e *tableEntry) string {
+func (t fieldTable) headlineOf(e *tableEntry) string {
 	group := slices.DeleteFunc(slices.Clone(t), func(other *tableEntry) bool {
 		return other.isScalar != e.isScalar || !e.isScalar && other.check.Headline != e.check.Headline
 	})

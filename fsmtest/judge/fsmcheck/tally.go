@@ -52,7 +52,7 @@ func newTally(p *fsmprogram.Program, o *Options, inputs *fsmlog.Inputs) *tally {
 }
 
 // countLog enters a judged log with its plain run.
-func (t *tally) countLog(s script, run *result) {
+func (t *tally) countLog(s script, run *runResult) {
 	t.stats.Judged++
 	for i, e := range s.Entries {
 		t.countEntry(e, run.Replies[i])
@@ -60,7 +60,7 @@ func (t *tally) countLog(s script, run *result) {
 }
 
 // countDropped enters the entries that a log has lost by panics, as rejected ones.
-func (t *tally) countDropped(entries []dropped) {
+func (t *tally) countDropped(entries []droppedEntry) {
 	for _, d := range entries {
 		t.countEntry(d.entry, session.Reply{Kinds: d.kinds, IsRejected: true})
 	}
@@ -126,7 +126,7 @@ func (t *tally) hasTooFewKinds() bool {
 }
 
 // hasNewKind reports whether a kind of command has first succeeded in a run.
-func (t *tally) hasNewKind(s script, run *result) bool {
+func (t *tally) hasNewKind(s script, run *runResult) bool {
 	isNew := func(k int) bool { return t.kinds[k].Succeeded == 0 }
 	for i, e := range s.Entries {
 		if reply := run.Replies[i]; !reply.IsRejected && slices.ContainsFunc(t.program.KindsOf(e, reply.Kinds), isNew) {
@@ -136,17 +136,17 @@ func (t *tally) hasNewKind(s script, run *result) bool {
 	return false
 }
 
-// isMonotonous reports whether the search has only repeated one entry to no effect, though the machine has other kinds.
-func (t *tally) isMonotonous() bool {
+// repeatsOneEntry reports whether the search has only repeated one entry to no effect, though the machine has other kinds.
+func (t *tally) repeatsOneEntry() bool {
 	lacksKind := slices.ContainsFunc(t.kinds, func(k Kind) bool { return k.Applied == 0 })
 	return t.options.hasWalks() && !t.isVaried && lacksKind
 }
 
 // noteRepetition records whether a log that repeats one command changes the state after its first use.
-func (j *judge) noteRepetition(s script, plain *result) {
+func (j *judge) noteRepetition(s script, plain *runResult) {
 	search := j.search
 	var matters bool
-	search.update(func() { matters = search.tally.isMonotonous() })
+	search.update(func() { matters = search.tally.repeatsOneEntry() })
 
 	first := slices.IndexFunc(s.Entries, func(e entry) bool { return !e.IsConfiguration() })
 	isOther := func(e entry) bool { return !e.IsConfiguration() && !slices.Equal(e.Data, s.Entries[first].Data) }
@@ -157,7 +157,7 @@ func (j *judge) noteRepetition(s script, plain *result) {
 	// The changes of members stay, since a machine may store them.
 	isRepeat := func(e entry) bool { return !e.IsConfiguration() && e.Index != s.Entries[first].Index }
 	once := j.play(script{Entries: slices.DeleteFunc(slices.Clone(s.Entries), isRepeat)}, check.Uninterrupted)
-	if j.resume() || !once.isComplete() {
+	if j.clearAbandoned() || !once.isComplete() {
 		return
 	}
 

@@ -46,19 +46,19 @@ type upgradeSearch struct {
 	newer                             *search
 	failOnRollback, failOnDifferences bool
 
-	// valid has the data of the commands that the old version has accepted at least once.
-	valid       map[string]bool
-	learnsValid sync.Once
+	// validCommands has the data of the commands that the old version has accepted at least once.
+	validCommands  map[string]bool
+	learnValidOnce sync.Once
 	// skipsTests is Upgrade.SkipsTests.
 	skipsTests bool
 	// usedNewLogs counts the given logs of the new version that have followed an upgrade.
 	usedNewLogs int
 	// refusedByOld has the kinds of the new entries that only the old version has refused.
 	refusedByOld []string
-	// dropped has the names in //lockstep:drop that have matched, and noisy the places in which one version has
+	// droppedFields has the names in //lockstep:drop that have matched, and noisy the places in which one version has
 	// differed from itself.
-	dropped, noisy []string
-	disks          diskTrials
+	droppedFields, noisyAreas []string
+	disks                     oldDiskTally
 }
 
 func (u *Upgrade) newSearch(newer *fsmprogram.Program, newLogs []fsmlog.Log, o Options) *upgradeSearch {
@@ -77,7 +77,7 @@ func (u *Upgrade) newSearch(newer *fsmprogram.Program, newLogs []fsmlog.Log, o O
 
 	return &upgradeSearch{search: older, ledger: &upgradeLedger{ledger: older.ledger}, newer: later,
 		failOnRollback: u.FailOnRollback, failOnDifferences: u.FailOnDifferences, skipsTests: u.SkipsTests,
-		valid: map[string]bool{}, disks: diskTrials{kinds: map[string]bool{}, kills: map[killClass]int{}}}
+		validCommands: map[string]bool{}, disks: oldDiskTally{kinds: map[string]bool{}, kills: map[killClass]int{}}}
 }
 
 // asGiven gives places to the logs with generated entries, which would otherwise only be seeds for walks. They come
@@ -98,14 +98,14 @@ func (us *upgradeSearch) judgeAll(ctx context.Context) (*Result, error) {
 	us.probeFixtures(ctx, us.options.Scratch)
 
 	logs := slices.Concat(us.inputs.Given, us.newer.inputs.Given)
-	if err := us.runJobs(ctx, logs, func(ctx context.Context, job string) error {
+	if err := us.runWorkers(ctx, logs, func(ctx context.Context, job string) error {
 		// The last element of the folder selects the constructor's random numbers, which both versions share.
 		versionOf := func(name string, own *search) *version {
 			rn := own.newRunner(ctx, filepath.Join(us.options.Scratch, name, job))
 			rn.job.clock = us.schedule.Began.Round(0)
 			return &version{runner: rn, narrator: narrator{rn}, name: name}
 		}
-		p := &pair{search: us, options: us.options, inputs: us.inputs, ledger: us.ledger,
+		p := &versionPair{search: us, options: us.options, inputs: us.inputs, ledger: us.ledger,
 			old: versionOf("old", us.search), new: versionOf("new", us.newer)}
 		return p.work()
 	}); err != nil {
@@ -117,23 +117,23 @@ func (us *upgradeSearch) judgeAll(ctx context.Context) (*Result, error) {
 // isValid reports whether an old server is likely to propose a command. Tests also apply examples of invalid ones. A
 // saved log does not say which are valid, but shrinking has left only those that its violation needs.
 func (us *upgradeSearch) isValid(e entry) (is bool) {
-	us.update(func() { is = us.valid[string(e.Data)] || us.options.isReplay })
+	us.update(func() { is = us.validCommands[string(e.Data)] || us.options.isReplay })
 	return is
 }
 
 // learnValid enters the commands that have succeeded in a run of the old version.
-func (us *upgradeSearch) learnValid(entries []entry, run *result) {
+func (us *upgradeSearch) learnValid(entries []entry, run *runResult) {
 	us.mu.Lock()
 	defer us.mu.Unlock()
 	for i, e := range entries {
 		if run.succeeded(i) && !e.IsConfiguration() {
-			us.valid[string(e.Data)] = true
+			us.validCommands[string(e.Data)] = true
 		}
 	}
 }
 
 // countLater enters the kinds of command that have succeeded in a run after the upgrade.
-func (us *upgradeSearch) countLater(s script, run *result) {
+func (us *upgradeSearch) countLater(s script, run *runResult) {
 	us.newer.mu.Lock()
 	defer us.newer.mu.Unlock()
 	for i, e := range s.Entries {

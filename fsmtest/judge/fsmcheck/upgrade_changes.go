@@ -33,7 +33,7 @@ func changedBlocks(p, other *fsmprogram.Program) (changed []int) {
 
 // preview is walk.Explorer.Preview. It applies a walk of the old version on both, and proposes it up to its first new
 // difference. Like a walk, it only proposes logs.
-func (p *pair) preview(log walk.Route, captures map[int]bool) (goesOn bool) {
+func (p *versionPair) preview(log walk.Route, captures map[int]bool) (goesOn bool) {
 	s := script{Entries: log.Entries}
 	ops := check.Ops{session.Open{}}
 	for at := range s.Entries {
@@ -43,12 +43,12 @@ func (p *pair) preview(log walk.Route, captures map[int]bool) (goesOn bool) {
 		}
 	}
 
-	runOn := func(v *version) *result {
+	runOn := func(v *version) *runResult {
 		v.host.StopIfTainted()
 		v.host.Recycle()
 		v.job.clock = log.Clock
-		v.acceptsEntries = true
-		defer v.resume()
+		v.entriesKnownGood = true
+		defer v.clearAbandoned()
 		return v.execute(settings{mayBeInvalid: true}, ops...)
 	}
 	old, newer := runOn(p.old), runOn(p.new)
@@ -59,7 +59,7 @@ func (p *pair) preview(log walk.Route, captures map[int]bool) (goesOn bool) {
 }
 
 // untilNewDifference returns the number of entries after which the runs of a preview differ in a new way, or 0.
-func (p *pair) untilNewDifference(s script, captures map[int]bool, old, newer *result) int {
+func (p *versionPair) untilNewDifference(s script, captures map[int]bool, old, newer *runResult) int {
 	// The first log with a difference may show nothing in a snapshot, so there is a second chance.
 	const again = 16
 	seen, isNew := map[string]bool{}, false

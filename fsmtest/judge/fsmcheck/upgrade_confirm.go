@@ -6,7 +6,7 @@ import (
 )
 
 // reportAll reports the new mismatches of an exchange. Warnings beside a violation are likely its consequences.
-func (p *pair) reportAll(found []*mismatch) {
+func (p *versionPair) reportAll(found []*mismatch) {
 	hasViolation := slices.ContainsFunc(found, (*mismatch).failsUpgrade)
 
 	tried := map[defectKey]bool{}
@@ -18,8 +18,8 @@ func (p *pair) reportAll(found []*mismatch) {
 
 		// A finding must not seem to need generated entries.
 		if s := withoutGenerated(m.script, p.isGenerated); len(s.Entries) < len(m.script.Entries) {
-			x := p.exchangeFor(m, s, settings{})
-			p.resume()
+			x := p.runTrialFor(m, s, settings{})
+			p.clearAbandoned()
 			p.reportAll(x.found)
 		}
 		if p.ledger.isOpen(m) {
@@ -29,7 +29,7 @@ func (p *pair) reportAll(found []*mismatch) {
 }
 
 // report shrinks a mismatch, confirms it, and enters it into the ledger.
-func (p *pair) report(m *mismatch) {
+func (p *versionPair) report(m *mismatch) {
 	if p.isOnlyNoise(m) {
 		return
 	}
@@ -52,9 +52,9 @@ func (p *pair) report(m *mismatch) {
 	switch headline := headlineOf([]*mismatch{m}); {
 	case p.abandoned() != nil:
 	case confirmed == nil:
-		p.ledger.giveUp(m, "this was seen, but did not recur: "+headline)
+		p.ledger.addUnreportable(m, "this was seen, but did not recur: "+headline)
 	case denied != "":
-		p.ledger.giveUp(m, headline+deniedClause(denied))
+		p.ledger.addUnreportable(m, headline+deniedClause(denied))
 	default:
 		all := confirmed.withOthers()
 		v := p.describe(all)
@@ -64,9 +64,9 @@ func (p *pair) report(m *mismatch) {
 }
 
 // repeat judges a script, and returns the mismatch that is like m, or nil.
-func (p *pair) repeat(m *mismatch, s script) *mismatch {
-	x := p.exchangeFor(m, s, settings{})
-	p.resume()
+func (p *versionPair) repeat(m *mismatch, s script) *mismatch {
+	x := p.runTrialFor(m, s, settings{})
+	p.clearAbandoned()
 
 	i := slices.IndexFunc(x.found, func(other *mismatch) bool { return other.rule == m.rule && other.key() == m.key() })
 	if i < 0 {
@@ -76,7 +76,7 @@ func (p *pair) repeat(m *mismatch, s script) *mismatch {
 }
 
 // confirm returns m as it appears again, or nil. A violation must do so with each machine in a new process.
-func (p *pair) confirm(m *mismatch) (confirmed *mismatch) {
+func (p *versionPair) confirm(m *mismatch) (confirmed *mismatch) {
 	recur := func() {
 		confirmed = m
 		for n := 0; n < recurrences && confirmed != nil; n++ {
@@ -92,13 +92,13 @@ func (p *pair) confirm(m *mismatch) (confirmed *mismatch) {
 }
 
 // shrink returns m with fewer entries, or m.
-func (p *pair) shrink(m *mismatch) *mismatch {
+func (p *versionPair) shrink(m *mismatch) *mismatch {
 	until := time.Now().Add(briefShrinkTime)
 	if m.isViolation() {
 		until = time.Now().Add(shrinkTime)
 	}
 
-	k := shrinker{best: m.script, until: until, fails: func(s script) (script, bool) {
+	k := shrinker{best: m.script, deadline: until, fails: func(s script) (script, bool) {
 		next := p.repeat(m, s)
 		if next == nil || next.denial() != "" && m.denial() == "" { // a replay would be undecided
 			return s, false
@@ -107,11 +107,11 @@ func (p *pair) shrink(m *mismatch) *mismatch {
 		return m.script, true
 	}}
 	if m.script.Cut == len(m.script.Entries) { // the old version cannot rewrite the new one's commands
-		relinker{runner: p.old.runner, k: &k, base: func() *result { return m.exchange.original }}.removeRanges(0)
+		relinker{runner: p.old.runner, k: &k, base: func() *runResult { return m.trial.oldRun }}.removeRanges(0)
 	} else {
 		k.removeRanges(0)
 	}
 	k.removePairs()
-	k.removeEvents()
+	k.removeTermsAndGaps()
 	return m
 }

@@ -13,17 +13,17 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// oldDisk judges a node that is upgraded at the cut of a script, and keeps its folder. The node has a snapshot if
+// oldDiskTrial judges a node that is upgraded at the cut of a script, and keeps its folder. The node has a snapshot if
 // commands precede the script's Lag.
 //
 //	old log ─▶ old version ─▶ folder ─▶ new version: start, perhaps a kill and a restart ─▶ later entries
 //
 // The node may keep its files, rebuild them from the log, or restore its snapshot. So it has a peer for each way: a
 // new node that has restored an old snapshot, or has applied the whole log. Only a difference from all peers counts.
-type oldDisk struct {
-	*exchange
+type oldDiskTrial struct {
+	*upgradeTrial
 	// peers has their runs, by the number of entries in their snapshots. A run is nil if there is no such snapshot.
-	peers map[int]*result
+	peers map[int]*runResult
 	// skipsRestore is NoSnapshotRestoreOnStart in the new version.
 	skipsRestore bool
 }
@@ -40,68 +40,68 @@ type diskStart struct {
 	isDoubtful bool
 
 	// run is nil if the machine has not started.
-	run *result
-	// obstacle says why the start was not judged, or is "".
-	obstacle string
+	run *runResult
+	// whyUnjudged says why the start was not judged, or is "".
+	whyUnjudged string
 }
 
 // noOldFiles is the one obstacle that a machine may have by design.
 const noOldFiles = "the old machine left no files in t.TempDir"
 
-func (p *pair) newOldDisk(s script, how settings) *oldDisk {
-	d := &oldDisk{exchange: p.newExchange(s, how), peers: map[int]*result{}, skipsRestore: p.new.skipsRestore()}
-	d.original = d.runFrom(d.old, nil, 0, s.Cut)
+func (p *versionPair) newOldDisk(s script, how settings) *oldDiskTrial {
+	d := &oldDiskTrial{upgradeTrial: p.newTrial(s, how), peers: map[int]*runResult{}, skipsRestore: p.new.skipsRestore()}
+	d.oldRun = d.runFrom(d.old, nil, 0, s.Cut)
 	return d
 }
 
 // oldDisks returns one for each way in which the new version may start after a script.
-func (p *pair) oldDisks(s script) []*oldDisk {
-	disks := []*oldDisk{p.newOldDisk(s, settings{})}
+func (p *versionPair) oldDisks(s script) []*oldDiskTrial {
+	disks := []*oldDiskTrial{p.newOldDisk(s, settings{})}
 	if p.new.triesBothStarts() && s.UpTo(s.Lag).Commands() > 0 {
 		disks = append(disks, disks[0].withOtherStart())
 	}
 	return disks
 }
 
-func (d *oldDisk) withOtherStart() *oldDisk {
+func (d *oldDiskTrial) withOtherStart() *oldDiskTrial {
 	other := d.newOldDisk(d.script, d.settings)
 	other.skipsRestore = !d.skipsRestore
 	return other
 }
 
 // otherStartFails reports whether the last start also fails with the opposite value of NoSnapshotRestoreOnStart.
-func (d *oldDisk) otherStartFails() bool {
+func (d *oldDiskTrial) otherStartFails() bool {
 	other := d.withOtherStart()
 	other.start = other.startAfter(d.old, d.start.kill, stopFor(d.start.kill))
 	counts := func(m *mismatch) bool { return !m.rule.onlyWarns && other.add(m) }
-	return other.start.obstacle == "" && slices.ContainsFunc(other.contrast(other.start), counts)
+	return other.start.whyUnjudged == "" && slices.ContainsFunc(other.compareWithPeers(other.start), counts)
 }
 
-// judge returns the exchange with the mismatches of one start. kill may be nil.
-func (d *oldDisk) judge(kill *check.Fault) *exchange {
+// judgeStart returns the exchange with the mismatches of one start. kill may be nil.
+func (d *oldDiskTrial) judgeStart(kill *check.Fault) *upgradeTrial {
 	d.found = nil
 	d.start = d.startAfter(d.old, kill, stopFor(kill))
-	if d.start.obstacle != "" {
-		return d.exchange
+	if d.start.whyUnjudged != "" {
+		return d.upgradeTrial
 	}
 
-	found := d.contrast(d.start)
+	found := d.compareWithPeers(d.start)
 	if len(found) > 0 && d.start.snapshot != nil {
 		d.start.isDoubtful = d.new.doubtsStart(d.skipsRestore, d.otherStartFails)
 	}
 	for _, m := range found {
 		isAccepted := !d.add(m) && d.abandoned() == nil
-		if isAccepted && m.call != nil {
+		if isAccepted && m.failedCall != nil {
 			d.ledger.caveat("on the old disk, no state was compared after an accepted failure of " + m.subject)
 		}
 	}
 	if len(d.found) > 0 {
-		d.excuse()
+		d.dropOtherCauses()
 	}
 	if a := d.abandoned(); a != nil {
-		d.start.obstacle = a.reason
+		d.start.whyUnjudged = a.reason
 	}
-	if d.start.obstacle != "" {
+	if d.start.whyUnjudged != "" {
 		d.found = nil
 	}
 
@@ -109,29 +109,29 @@ func (d *oldDisk) judge(kill *check.Fault) *exchange {
 	if d.has(d.start.rule()) {
 		d.found = slices.DeleteFunc(d.found, func(m *mismatch) bool { return m.rule == oldDiskMayDiffer })
 	}
-	return d.exchange
+	return d.upgradeTrial
 }
 
-// excuse removes the mismatches that are no fault of the upgrade, or sets the obstacle.
-func (d *oldDisk) excuse() {
+// dropOtherCauses removes the mismatches that are no fault of the upgrade, or sets the obstacle.
+func (d *oldDiskTrial) dropOtherCauses() {
 	start, f := d.start, d.start.run.failure
 	failsToStart := f != nil && (f.Op == protocol.New || f.Op == protocol.Restore)
 	switch {
 	case start.run.hasInterruption(session.Interruption.IsInTestFile):
-		start.obstacle = unjudgedFaults[policy.InTestFile]
+		start.whyUnjudged = unjudgedFaults[policy.InTestFile]
 		return
 	case failsToStart && start.run.hasInterruption(opensStore):
-		start.obstacle = unjudgedFaults[policy.StoreFailsToOpen]
+		start.whyUnjudged = unjudgedFaults[policy.StoreFailsToOpen]
 		return
 	case f.Is(session.Unreadable, session.OutOfMemory), f.HasHung() && start.kill != nil:
-		start.obstacle = d.new.failureText(f) // after a kill, it may wait for a lock to expire
+		start.whyUnjudged = d.new.failureText(f) // after a kill, it may wait for a lock to expire
 		return
 	}
 
 	// The checks of restarts and crashes report what the new version does on its own disk too.
 	stop := stopFor(start.kill)
-	if own := d.startAfter(d.new, start.kill, stop); own.obstacle == "" && d.isExplainedBy(own) {
-		start.obstacle = "the new version differs after such a start on its own disk too"
+	if own := d.startAfter(d.new, start.kill, stop); own.whyUnjudged == "" && d.isExplainedBy(own) {
+		start.whyUnjudged = "the new version differs after such a start on its own disk too"
 		return
 	}
 
@@ -140,15 +140,15 @@ func (d *oldDisk) excuse() {
 		recovery := start.recovery(d.script, d.script.Cut)
 		recovery.SkipsRestore = d.old.skipsRestore()
 		recovered := d.startAfter(d.old, nil, stop, recovery, session.Shutdown{})
-		if recovered.obstacle != "" || d.isExplainedBy(recovered) {
-			start.obstacle = "the old version does not recover from a kill either"
+		if recovered.whyUnjudged != "" || d.isExplainedBy(recovered) {
+			start.whyUnjudged = "the old version does not recover from a kill either"
 		}
 	}
 }
 
 // isExplainedBy removes the mismatches that another start has too, and reports whether none is left.
-func (d *oldDisk) isExplainedBy(control *diskStart) bool {
-	for _, other := range d.contrast(control) {
+func (d *oldDiskTrial) isExplainedBy(control *diskStart) bool {
+	for _, other := range d.compareWithPeers(control) {
 		d.found = slices.DeleteFunc(d.found, func(m *mismatch) bool {
 			isWorse := m.isLoss() && !other.isLoss() || other.rule.onlyWarns && !m.rule.onlyWarns
 			return m.subject == other.subject && !isWorse
@@ -174,21 +174,21 @@ func stopFor(kill *check.Fault) session.Op {
 }
 
 // startAfter lets a version write the folder and stop, and then runs the new version on it.
-func (d *oldDisk) startAfter(writer *version, kill *check.Fault, stop ...session.Op) *diskStart {
+func (d *oldDiskTrial) startAfter(writer *version, kill *check.Fault, stop ...session.Op) *diskStart {
 	start := &diskStart{kill: kill, skipsRestore: d.skipsRestore}
-	start.snapshot, start.obstacle = d.writeFolder(writer, stop)
+	start.snapshot, start.whyUnjudged = d.writeFolder(writer, stop)
 	if a := d.abandoned(); a != nil {
-		start.obstacle = a.reason
+		start.whyUnjudged = a.reason
 	}
-	if start.obstacle != "" {
+	if start.whyUnjudged != "" {
 		return start
 	}
 
 	folders := d.new.countFolders()
 	how := d.settings
 	how.WatchesChanges = d.new.whyNoFaults() == ""
-	d.new.inNewProcesses(func() { start.run = d.new.execute(how, append(start.ops(d.script), d.ending()...)...) })
-	d.new.resume() // the peers show whose fault a failure is
+	d.new.inNewProcesses(func() { start.run = d.new.execute(how, append(start.ops(d.script), d.finalOps()...)...) })
+	d.new.clearAbandoned() // the peers show whose fault a failure is
 	d.denials = d.denials.with(start.run)
 	if d.new.countFolders() > folders {
 		d.ledger.caveat("the new lockstepFSM calls t.TempDir more often, so it may not have found the old files")
@@ -203,7 +203,7 @@ func (v *version) countFolders() int {
 }
 
 // writeFolder applies the old log in the folder of the new version, since files may hold their own paths.
-func (d *oldDisk) writeFolder(v *version, stop check.Ops) (snapshot []byte, obstacle string) {
+func (d *oldDiskTrial) writeFolder(v *version, stop check.Ops) (snapshot []byte, obstacle string) {
 	d.new.host.Stop()
 	writer := v.search.newRunner(v.ctx, d.new.host.Dir)
 	writer.baseline = v.baseline
@@ -276,9 +276,9 @@ func clockAt(s script, entries int) check.Ops {
 	return check.Ops{session.AdvanceClock(s.Entries[entries-1].AppendedAt)}
 }
 
-// ending returns the observations of a node. Its rows are not among them, since a lazy migration leaves old ones.
+// finalOps returns the observations of a node. Its rows are not among them, since a lazy migration leaves old ones.
 // Properties come last, since they may write.
-func (d *oldDisk) ending() (ops check.Ops) {
+func (d *oldDiskTrial) finalOps() (ops check.Ops) {
 	if !d.new.program.NeverSnapshots {
 		ops = append(ops, session.FinalSnapshot{})
 	}
@@ -289,7 +289,7 @@ func (d *oldDisk) ending() (ops check.Ops) {
 }
 
 // peer returns the run of a new node that restores the old version's snapshot of so many entries, or nil.
-func (d *oldDisk) peer(entries int) *result {
+func (d *oldDiskTrial) peer(entries int) *runResult {
 	if run, ok := d.peers[entries]; ok {
 		return run
 	}
@@ -297,7 +297,7 @@ func (d *oldDisk) peer(entries int) *result {
 
 	ops := append(check.Ops{session.Open{}}, clockAt(d.script, entries)...)
 	if entries > 0 {
-		saved := d.original.Final
+		saved := d.oldRun.Final
 		if entries < d.script.Cut {
 			saved = d.runFrom(d.old, nil, 0, entries).Final
 		}
@@ -307,8 +307,8 @@ func (d *oldDisk) peer(entries int) *result {
 		ops = append(ops, session.Restore{Data: saved})
 	}
 
-	run := d.new.attempt(d.settings, slices.Concat(ops, d.script.Apply(entries, len(d.script.Entries)), d.ending()))
-	d.noteReads(run)
+	run := d.new.executeTolerant(d.settings, slices.Concat(ops, d.script.Apply(entries, len(d.script.Entries)), d.finalOps()))
+	d.noteVariations(run)
 	d.peers[entries] = run
 	return run
 }

@@ -13,14 +13,14 @@ const diskCause = "the old folder"
 
 const skippedRestoreHint = "This start has no Restore."
 
-// contrast returns the mismatches that a start has with all of its peers: its failure, or else those in its last
+// compareWithPeers returns the mismatches that a start has with all of its peers: its failure, or else those in its last
 // snapshot and then those in its replies.
-func (d *oldDisk) contrast(start *diskStart) (common []*mismatch) {
+func (d *oldDiskTrial) compareWithPeers(start *diskStart) (common []*mismatch) {
 	for _, entries := range slices.Compact([]int{d.script.Cut, d.script.Lag, 0}) {
 		if d.peer(entries) == nil {
 			continue
 		}
-		if found := d.contrastWith(start, entries); common == nil {
+		if found := d.compareWithPeer(start, entries); common == nil {
 			common = found
 		} else {
 			common = sharedMismatches(common, found)
@@ -35,7 +35,7 @@ func (d *oldDisk) contrast(start *diskStart) (common []*mismatch) {
 			m.hint = skippedRestoreHint
 		}
 	}
-	return slices.DeleteFunc(common, d.isDiskStamp)
+	return slices.DeleteFunc(common, d.isMigrationRecord)
 }
 
 // sharedMismatches returns the mismatches with one peer whose places also differ from another peer.
@@ -60,8 +60,8 @@ func sharedMismatches(first, second []*mismatch) (shared []*mismatch) {
 	return shared
 }
 
-// contrastWith returns the mismatches between a start and the peer whose snapshot has so many entries.
-func (d *oldDisk) contrastWith(start *diskStart, entries int) []*mismatch {
+// compareWithPeer returns the mismatches between a start and the peer whose snapshot has so many entries.
+func (d *oldDiskTrial) compareWithPeer(start *diskStart, entries int) []*mismatch {
 	run, peer, end := start.run, d.peer(entries), len(d.script.Entries)
 	role := fmt.Sprint("peer ", entries)
 
@@ -79,12 +79,12 @@ func (d *oldDisk) contrastWith(start *diskStart, entries int) []*mismatch {
 		return []*mismatch{m}
 	}
 
-	return append(d.contrastStates(start, role, own, other), d.contrastReplies(start, role, peer)...)
+	return append(d.comparePeerStates(start, role, own, other), d.comparePeerReplies(start, role, peer)...)
 }
 
-// distinct returns the differences from the image of a peer. Only the peers show what is noise: a migration that
+// differencesFromPeer returns the differences from the image of a peer. Only the peers show what is noise: a migration that
 // varies is a defect.
-func (d *oldDisk) distinct(group, role string, own, ofPeer *image.Image) []image.Difference {
+func (d *oldDiskTrial) differencesFromPeer(group, role string, own, ofPeer *image.Image) []image.Difference {
 	if own == nil || ofPeer == nil {
 		return nil
 	}
@@ -94,8 +94,8 @@ func (d *oldDisk) distinct(group, role string, own, ofPeer *image.Image) []image
 	})
 }
 
-// contrastStates compares what the last snapshots of a start and of a peer restore.
-func (d *oldDisk) contrastStates(start *diskStart, role string, own, other *restoration) (found []*mismatch) {
+// comparePeerStates compares what the last snapshots of a start and of a peer restore.
+func (d *oldDiskTrial) comparePeerStates(start *diskStart, role string, own, other *restoredMachine) (found []*mismatch) {
 	add := func(diff image.Difference, isCertain bool) {
 		m := d.differenceOf(start.rule(), diff)
 		m.script = d.script
@@ -106,8 +106,8 @@ func (d *oldDisk) contrastStates(start *diskStart, role string, own, other *rest
 		found = append(found, m)
 	}
 
-	for _, diff := range slices.DeleteFunc(d.distinct(d.new.name, role, own.state, other.state), d.new.noise.has) {
-		isOldRow := isBinaryRow(diff.Before) && slices.Contains(textsOf(d.original.End), diff.Before.Text)
+	for _, diff := range slices.DeleteFunc(d.differencesFromPeer(d.new.name, role, own.state, other.state), d.new.noise.has) {
+		isOldRow := isBinaryRow(diff.Before) && slices.Contains(textsOf(d.oldRun.End), diff.Before.Text)
 		add(diff, !isOldRow || !d.isReencoded(diff))
 	}
 
@@ -129,21 +129,21 @@ func (d *oldDisk) contrastStates(start *diskStart, role string, own, other *rest
 }
 
 // bytesDiffer reports whether two snapshots differ in more than their order, which may be that of a map.
-func (d *oldDisk) bytesDiffer(role string, own, ofPeer []byte) bool {
+func (d *oldDiskTrial) bytesDiffer(role string, own, ofPeer []byte) bool {
 	counts := func(saved []byte) *image.Image {
 		return image.NewLeaf(image.Quoted, fmt.Sprint(histogramOf(saved)), false)
 	}
-	return own != nil && ofPeer != nil && len(d.distinct(bytesArea, role, counts(own), counts(ofPeer))) > 0
+	return own != nil && ofPeer != nil && len(d.differencesFromPeer(bytesArea, role, counts(own), counts(ofPeer))) > 0
 }
 
-// contrastReplies returns a mismatch for each later entry whose reply differs from a peer's.
-func (d *oldDisk) contrastReplies(start *diskStart, role string, peer *result) (found []*mismatch) {
+// comparePeerReplies returns a mismatch for each later entry whose reply differs from a peer's.
+func (d *oldDiskTrial) comparePeerReplies(start *diskStart, role string, peer *runResult) (found []*mismatch) {
 	for at := d.script.Cut; at < len(d.script.Entries); at++ {
 		e := d.script.Entries[at]
-		own, other := d.portable(start.run.Replies[at].Value), d.portable(peer.Replies[at].Value)
+		own, other := d.normalize(start.run.Replies[at].Value), d.normalize(peer.Replies[at].Value)
 
 		m := &mismatch{rule: start.rule(), subject: accept.Replies, cause: diskCause, script: d.script.UpTo(at + 1)}
-		for _, diff := range slices.DeleteFunc(d.distinct(replyGroup(e), role, own, other), d.isReencoded) {
+		for _, diff := range slices.DeleteFunc(d.differencesFromPeer(replyGroup(e), role, own, other), d.isReencoded) {
 			m.lines = append(m.lines, d.differenceText(m.rule, replyPlace(d.script, at, diff.Path), diff))
 		}
 		if m.lines != nil && !e.IsConfiguration() {
@@ -153,33 +153,33 @@ func (d *oldDisk) contrastReplies(start *diskStart, role string, peer *result) (
 	return found
 }
 
-// isDiskStamp reports whether m is a value that new nodes lack, and that a start on the old disk leaves without any
+// isMigrationRecord reports whether m is a value that new nodes lack, and that a start on the old disk leaves without any
 // entry too: the record of a migration, or its backup. The verdict then names it.
-func (d *oldDisk) isDiskStamp(m *mismatch) bool {
+func (d *oldDiskTrial) isMigrationRecord(m *mismatch) bool {
 	isExtra := func(diff image.Difference) bool {
 		return diff.Path == m.difference.Path && diff.Before != nil && (diff.After == nil || diff.After.Zero)
 	}
 	if !isExtra(m.difference) {
 		return false
 	}
-	if d.diskStamps == nil {
-		d.diskStamps = new(d.findDiskStamps())
+	if d.emptyDiskDiffs == nil {
+		d.emptyDiskDiffs = new(d.findEmptyDiskDiffs())
 	}
 
-	is := slices.ContainsFunc(*d.diskStamps, isExtra)
+	is := slices.ContainsFunc(*d.emptyDiskDiffs, isExtra)
 	if is {
 		d.ledger.caveat("on the old disk, some of " + m.subject + " was not compared, since it differs without any entry")
 	}
 	return is
 }
 
-func (p *pair) findDiskStamps() []image.Difference {
-	defer p.resume() // raft takes no such snapshot, so a failure does not count
+func (p *versionPair) findEmptyDiskDiffs() []image.Difference {
+	defer p.clearAbandoned() // raft takes no such snapshot, so a failure does not count
 	if p.new.emptySnapshot().Final == nil {
 		return nil
 	}
 
-	d := &oldDisk{exchange: p.newExchange(script{}, settings{}), peers: map[int]*result{}}
+	d := &oldDiskTrial{upgradeTrial: p.newTrial(script{}, settings{}), peers: map[int]*runResult{}}
 	start := d.startAfter(p.old, nil, stopFor(nil))
 	if start.run == nil {
 		return nil

@@ -22,11 +22,11 @@ const (
 	edgePoints = 6
 )
 
-// diskTrials is what the jobs of an upgrade have tried on the old disk.
-type diskTrials struct {
+// oldDiskTally is what the jobs of an upgrade have tried on the old disk.
+type oldDiskTally struct {
 	// judged counts the starts, and obstacle says why the first unjudged one could not be judged.
-	judged   int
-	obstacle string
+	judged      int
+	whyUnjudged string
 	// hasHadNoFiles is set once the old machine has left none.
 	hasHadNoFiles bool
 	// kinds has the kinds of command that have written a folder.
@@ -45,13 +45,13 @@ type killClass struct {
 
 // diskKill is a point at which a start can be killed.
 type diskKill struct {
-	disk  *oldDisk
+	disk  *oldDiskTrial
 	fault check.Fault
 	class killClass
 }
 
-// rarity is greater for a kill that is less likely to show a defect of the upgrade.
-func (k diskKill) rarity() int {
+// costFactor is greater for a kill that is less likely to show a defect of the upgrade.
+func (k diskKill) costFactor() int {
 	switch restores := k.class.hasSnapshot && !k.disk.start.skipsRestore; {
 	case restores, k.class.in == check.InApply: // most changes of Restore and Apply are no migration
 		return 5
@@ -62,19 +62,19 @@ func (k diskKill) rarity() int {
 }
 
 // tryOldDisks judges starts on the old disk with the script of an exchange, if it is their turn. It loses no log.
-func (p *pair) tryOldDisks(x *exchange) {
+func (p *versionPair) tryOldDisks(x *upgradeTrial) {
 	us, s := p.search, x.script
-	hasPassed := p.abandoned() == nil && x.original.isComplete() && !slices.ContainsFunc(x.found, (*mismatch).failsUpgrade)
-	if !p.new.facts.HasFolder || !hasPassed || !us.takesDiskTurn(x) {
+	hasPassed := p.abandoned() == nil && x.oldRun.isComplete() && !slices.ContainsFunc(x.found, (*mismatch).failsUpgrade)
+	if !p.new.machine.HasFolder || !hasPassed || !us.beginDiskTurn(x) {
 		return
 	}
 	defer us.update(func() { us.schedule.End(time.Now(), schedule.Faults) })
 	defer p.new.host.Stop() // other runs need a process whose writes do not wait
 
 	for _, v := range p.both() {
-		v.keepsState(x.oldLog()) // it sets hasKeptState
+		v.learnKeptState(x.oldLog()) // it sets hasKeptState
 	}
-	p.resume()
+	p.clearAbandoned()
 
 	// Restore repairs most damage, and later entries may overwrite it.
 	plain := s
@@ -83,8 +83,8 @@ func (p *pair) tryOldDisks(x *exchange) {
 	if s.Cut < len(s.Entries) {
 		scripts = append(scripts, plain)
 	}
-	if x.original.Final != nil {
-		if s.UpTo(s.Lag).Commands() == 0 || !us.options.isReplay && p.old.logs%2 == 1 {
+	if x.oldRun.Final != nil {
+		if s.UpTo(s.Lag).Commands() == 0 || !us.options.isReplay && p.old.logNumber%2 == 1 {
 			s.Lag = s.Cut
 		}
 		scripts = append(scripts, s)
@@ -93,7 +93,7 @@ func (p *pair) tryOldDisks(x *exchange) {
 	var kills []diskKill
 	for _, s := range scripts {
 		for _, d := range p.oldDisks(s) {
-			if d.try(nil) {
+			if d.tryStart(nil) {
 				kills = append(kills, d.listKills()...)
 			}
 		}
@@ -101,16 +101,16 @@ func (p *pair) tryOldDisks(x *exchange) {
 	p.tryKills(x.script, kills)
 }
 
-// takesDiskTurn reports whether an exchange gets starts on the old disk. If so, their account is running.
-func (us *upgradeSearch) takesDiskTurn(x *exchange) bool {
+// beginDiskTurn reports whether an exchange gets starts on the old disk. If so, their account is running.
+func (us *upgradeSearch) beginDiskTurn(x *upgradeTrial) bool {
 	us.mu.Lock()
 	defer us.mu.Unlock()
 
 	// A migration may forget the data of one kind of command.
 	known := len(us.disks.kinds)
 	for at, e := range x.oldLog().Entries {
-		if x.original.succeeded(at) {
-			us.disks.kinds[x.old.kindOf(e, x.original.Replies[at])] = true
+		if x.oldRun.succeeded(at) {
+			us.disks.kinds[x.old.kindOf(e, x.oldRun.Replies[at])] = true
 		}
 	}
 
@@ -127,26 +127,26 @@ func (us *upgradeSearch) hasEndedStarts() bool {
 	return us.ledger.isDecided() || us.faults.hangs >= maxFaultHangs
 }
 
-// try judges and reports one start, and reports whether the node has worked. kill may be nil.
-func (d *oldDisk) try(kill *check.Fault) bool {
+// tryStart judges and reports one start, and reports whether the node has worked. kill may be nil.
+func (d *oldDiskTrial) tryStart(kill *check.Fault) bool {
 	us := d.search
-	defer d.resume()
+	defer d.clearAbandoned()
 	if us.ledger.isDecided() {
 		return false
 	}
 
-	start := d.judge(kill).start
+	start := d.judgeStart(kill).start
 	us.countStart(start)
 	d.new.noteMapping(start.run)
-	d.resume()
+	d.clearAbandoned()
 
 	// The report may find that the mismatches were only noise.
 	noise := len(d.noise)
 	d.reportAll(d.found)
 	if len(d.noise) > noise {
-		return d.try(kill)
+		return d.tryStart(kill)
 	}
-	hasAppliedAll := start.obstacle == "" && start.run.Done >= len(start.ops(d.script))
+	hasAppliedAll := start.whyUnjudged == "" && start.run.Done >= len(start.ops(d.script))
 	return hasAppliedAll && !d.has(start.rule())
 }
 
@@ -159,7 +159,7 @@ func (us *upgradeSearch) countStart(start *diskStart) {
 	if start.run != nil && start.run.failure.HasHung() {
 		us.faults.hangs++
 	}
-	switch start.obstacle {
+	switch start.whyUnjudged {
 	case noOldFiles:
 		us.disks.hasHadNoFiles = true
 	case "":
@@ -168,13 +168,13 @@ func (us *upgradeSearch) countStart(start *diskStart) {
 			us.tally.stats.Kills++
 		}
 	default:
-		us.disks.obstacle = cmp.Or(us.disks.obstacle, start.obstacle)
+		us.disks.whyUnjudged = cmp.Or(us.disks.whyUnjudged, start.whyUnjudged)
 	}
 }
 
 // listKills returns the points of the last start, which was clean. A kill after each call finds a migration that is
 // only complete in memory.
-func (d *oldDisk) listKills() (kills []diskKill) {
+func (d *oldDiskTrial) listKills() (kills []diskKill) {
 	class := killClass{in: check.InShutdown, hasSnapshot: d.start.snapshot != nil}
 	kills = append(kills, diskKill{disk: d, fault: check.Fault{In: class.in}, class: class})
 
@@ -199,7 +199,7 @@ func (d *oldDisk) listKills() (kills []diskKill) {
 }
 
 // tryKills tries the saved kill of a script, and those whose classes have had the fewest.
-func (p *pair) tryKills(s script, kills []diskKill) {
+func (p *versionPair) tryKills(s script, kills []diskKill) {
 	us, saved := p.search, p.old.job.fault
 	if why := p.new.whyNoFaults(); why != "" {
 		reason := "no crash was tried on the old disk, since " + why
@@ -214,12 +214,12 @@ func (p *pair) tryKills(s script, kills []diskKill) {
 		disks := p.oldDisks(s)
 		unjudged := 0
 		for _, d := range disks {
-			if !d.try(saved) && d.start != nil && d.start.obstacle != "" {
+			if !d.tryStart(saved) && d.start != nil && d.start.whyUnjudged != "" {
 				unjudged++
 			}
 		}
 		if unjudged == len(disks) {
-			us.ledger.undecided("the saved crash could not be judged: " + disks[0].start.obstacle)
+			us.ledger.undecided("the saved crash could not be judged: " + disks[0].start.whyUnjudged)
 		}
 	}
 
@@ -234,7 +234,7 @@ func (p *pair) tryKills(s script, kills []diskKill) {
 		next := kills[i]
 		kills = slices.Delete(kills, i, i+1)
 		next.fault.Tears = next.fault.At.Verb == sandbox.Write && random.IntN(2) == 0
-		next.disk.try(&next.fault)
+		next.disk.tryStart(&next.fault)
 	}
 }
 
@@ -251,7 +251,7 @@ func (us *upgradeSearch) takeKill(kills []diskKill) int {
 		return -1
 	}
 
-	cost := func(k diskKill) int { return (1 + us.disks.kills[k.class]) * k.rarity() }
+	cost := func(k diskKill) int { return (1 + us.disks.kills[k.class]) * k.costFactor() }
 	next := slices.MinFunc(kills, func(a, b diskKill) int { return cmp.Compare(cost(a), cost(b)) })
 	us.disks.kills[next.class]++
 	return slices.Index(kills, next)
@@ -261,12 +261,12 @@ func (us *upgradeSearch) takeKill(kills []diskKill) int {
 func (us *upgradeSearch) diskCaveats() (caveats []string) {
 	const untried = "no start of the new version on the old one's disk was tried"
 	switch t := us.disks; {
-	case t.obstacle != "":
-		caveats = append(caveats, "some starts on the old disk could not be judged: "+t.obstacle)
+	case t.whyUnjudged != "":
+		caveats = append(caveats, "some starts on the old disk could not be judged: "+t.whyUnjudged)
 	case t.judged > 0:
 	case t.hasHadNoFiles:
 		caveats = append(caveats, untried+", since "+noOldFiles)
-	case us.observed.facts.HasFolder:
+	case us.observed.machine.HasFolder:
 		caveats = append(caveats, untried)
 	case us.observed.survey.Files, us.observed.survey.Database, us.observed.survey.Store:
 		caveats = append(caveats, untried+", since the machine has no folder from t.TempDir")

@@ -14,8 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// restoration is a machine that has restored a snapshot.
-type restoration struct {
+// restoredMachine is a machine that has restored a snapshot.
+type restoredMachine struct {
 	// raw is its image, and state the portable form of that. Both are nil if there was no snapshot, or Restore has failed.
 	raw, state *image.Image
 	// saved is the snapshot that it has then written, or nil.
@@ -23,36 +23,36 @@ type restoration struct {
 	failure *session.Failure
 }
 
-type restorationKey struct {
+type restoreKey struct {
 	version *version
 	saved   string
 	entries int
 }
 
 // restore gives a version the snapshot after so many entries. The snapshot may be nil.
-func (x *exchange) restore(v *version, saved []byte, entries int) *restoration {
+func (x *upgradeTrial) restore(v *version, saved []byte, entries int) *restoredMachine {
 	if saved == nil {
-		return &restoration{}
+		return &restoredMachine{}
 	}
 
-	key := restorationKey{v, string(saved), entries}
-	if x.restorations[key] == nil {
+	key := restoreKey{v, string(saved), entries}
+	if x.restored[key] == nil {
 		run := x.runFrom(v, saved, entries, entries)
-		x.restorations[key] = &restoration{raw: run.End, state: x.portable(run.End), saved: run.Final,
+		x.restored[key] = &restoredMachine{raw: run.End, state: x.normalize(run.End), saved: run.Final,
 			failure: run.failure}
 	}
-	return x.restorations[key]
+	return x.restored[key]
 }
 
 // mayHaveData reports whether a machine of this version may differ from a new one.
-func (v *version) mayHaveData(r *restoration) bool {
+func (v *version) mayHaveData(r *restoredMachine) bool {
 	return r.raw != nil &&
-		(v.hasUnreadState() || len(slices.DeleteFunc(image.Distinct(v.empty.Image, r.raw), v.noise.has)) > 0)
+		(v.hasUnreadState() || len(slices.DeleteFunc(image.Distinct(v.emptyState.Image, r.raw), v.noise.has)) > 0)
 }
 
-// portable returns an image without the differences that any two versions may have: the machine's folder, the fields
+// normalize returns an image without the differences that any two versions may have: the machine's folder, the fields
 // that //lockstep:drop names, and the spelling of JSON. A database keeps its old rows as they were written.
-func (p *pair) portable(m *image.Image) *image.Image {
+func (p *versionPair) normalize(m *image.Image) *image.Image {
 	if m == nil {
 		return nil
 	}
@@ -76,15 +76,15 @@ func (p *pair) portable(m *image.Image) *image.Image {
 	})
 }
 
-func (p *pair) withoutFolders(text string) string {
+func (p *versionPair) withoutFolders(text string) string {
 	return p.old.withoutFolder(p.new.withoutFolder(text))
 }
 
 // isDropped reports whether //lockstep:drop names a field, which may be "".
-func (p *pair) isDropped(field string) bool {
+func (p *versionPair) isDropped(field string) bool {
 	for _, name := range p.new.program.Dropped {
 		if field != "" && namesField(path.Base(name), field) {
-			p.search.update(func() { p.search.dropped = ordered.Add(p.search.dropped, name) })
+			p.search.update(func() { p.search.droppedFields = ordered.Add(p.search.droppedFields, name) })
 			return true
 		}
 	}
@@ -104,35 +104,35 @@ func namesField(name, field string) bool {
 }
 
 // compare returns the differences between two machines of a version. role tells the comparisons of an exchange apart.
-func (x *exchange) compare(v *version, role string, a, b *restoration) []image.Difference {
+func (x *upgradeTrial) compare(v *version, role string, a, b *restoredMachine) []image.Difference {
 	if a.state == nil || b.state == nil {
 		return nil
 	}
 	return slices.DeleteFunc(x.differences(v.name, role, a.state, b.state), v.noise.has)
 }
 
-// learnStamps finds out how the snapshots of the versions differ without any entry, as by the number of their format.
+// learnEmptyStateDiffs finds out how the snapshots of the versions differ without any entry, as by the number of their format.
 // Raft takes no such snapshot, so a failure does not count.
-func (p *pair) learnStamps() {
-	x := p.newExchange(script{}, settings{})
+func (p *versionPair) learnEmptyStateDiffs() {
+	x := p.newTrial(script{}, settings{})
 	oldSnapshot, newSnapshot := p.old.emptySnapshot().Final, p.new.emptySnapshot().Final
 	for _, v := range p.both() {
-		v.stamps = x.compare(v, "", x.restore(v, oldSnapshot, 0), x.restore(v, newSnapshot, 0))
+		v.emptyStateDiffs = x.compare(v, "", x.restore(v, oldSnapshot, 0), x.restore(v, newSnapshot, 0))
 	}
 	migrated := x.restore(p.new, oldSnapshot, 0).saved
 	own := x.restore(p.old, oldSnapshot, 0)
-	p.old.stamps = append(p.old.stamps, x.compare(p.old, "", own, x.restore(p.old, migrated, 0))...)
+	p.old.emptyStateDiffs = append(p.old.emptyStateDiffs, x.compare(p.old, "", own, x.restore(p.old, migrated, 0))...)
 
-	p.constants = map[string]bool{}
-	for _, text := range slices.Concat(textsOf(p.portable(p.old.empty.Image)), textsOf(own.state)) {
-		p.constants[text] = true
+	p.constantTexts = map[string]bool{}
+	for _, text := range slices.Concat(textsOf(p.normalize(p.old.emptyState.Image)), textsOf(own.state)) {
+		p.constantTexts[text] = true
 	}
-	p.resume()
+	p.clearAbandoned()
 }
 
-// isStamp reports whether the same two values differ without any entry.
-func (v *version) isStamp(d image.Difference) bool {
-	return slices.ContainsFunc(v.stamps, func(stamp image.Difference) bool {
+// differsWhenEmpty reports whether the same two values differ without any entry.
+func (v *version) differsWhenEmpty(d image.Difference) bool {
+	return slices.ContainsFunc(v.emptyStateDiffs, func(stamp image.Difference) bool {
 		return stamp.Path == d.Path && isSameImage(stamp.Before, d.Before) && isSameImage(stamp.After, d.After)
 	})
 }
@@ -141,7 +141,7 @@ func isSameImage(a, b *image.Image) bool { return a == b || a != nil && b != nil
 
 // isReencoded guesses whether two rows hold one value in different bytes, which the verdict then mentions. A new field
 // makes a row longer in most binary formats.
-func (p *pair) isReencoded(d image.Difference) bool {
+func (p *versionPair) isReencoded(d image.Difference) bool {
 	hasOtherLength := isBinaryRow(d.Before) && isBinaryRow(d.After) && len(d.Before.Text) != len(d.After.Text)
 	isJSON := func(m *image.Image) bool { return d.Stored && m != nil && m.Form == image.Record }
 	hasOtherFormat := isJSON(d.Before) && isBinaryRow(d.After) || isBinaryRow(d.Before) && isJSON(d.After)

@@ -9,8 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// goOn applies the later entries on both machines of the new version.
-func (x *exchange) goOn(s *states) {
+// continueAfterUpgrade applies the later entries on both machines of the new version.
+func (x *upgradeTrial) continueAfterUpgrade(s *upgradeStates) {
 	isReported := func(m *mismatch) bool { return m.isViolation() && m.rule.stage == atUpgrade }
 	if x.abandoned() != nil || slices.ContainsFunc(x.found, isReported) {
 		return
@@ -25,7 +25,7 @@ func (x *exchange) goOn(s *states) {
 		return
 	}
 	x.search.countLater(x.script, upgraded)
-	if s.own.state != nil {
+	if s.oldFromOld.state != nil {
 		x.checkRollback(x.script, x.restore(x.old, upgraded.Final, len(x.script.Entries)))
 	}
 
@@ -33,29 +33,29 @@ func (x *exchange) goOn(s *states) {
 		x.ledger.caveat("where old data differed without a violation, later replies and states were not compared")
 	} else if !x.compareLaterReplies(upgraded, control) {
 		x.compareDrift(s, upgraded, control)
-		x.tryOnOld(upgraded)
+		x.tryLaterEntriesOnOld(upgraded)
 	}
 }
 
 // applyLaterEntries returns the runs after the old snapshot and after the new one. It removes the entries at which the
 // new version fails without any old snapshot.
-func (x *exchange) applyLaterEntries() (upgraded, control *result) {
+func (x *upgradeTrial) applyLaterEntries() (upgraded, control *runResult) {
 	x.settings.properties = check.AfterEachCall
 	defer func() { x.settings.properties = 0 }()
 
 	for times := 1; ; times++ {
-		control = x.runFrom(x.new, x.replayed.Final, x.script.Cut, len(x.script.Entries))
+		control = x.runFrom(x.new, x.newRun.Final, x.script.Cut, len(x.script.Entries))
 		if !control.failure.IsAtEntry() || x.abandoned() != nil {
-			return x.runFrom(x.new, x.original.Final, x.script.Cut, len(x.script.Entries)), control
+			return x.runFrom(x.new, x.oldRun.Final, x.script.Cut, len(x.script.Entries)), control
 		}
-		x.suspectOldLog(control.failure)
+		x.warnIfNeedsOldLog(control.failure)
 		x.removeFailed(x.new, control.failure, times)
 	}
 }
 
-// suspectOldLog warns of a bug at a new entry if that needs the old log, or the Restore after it. It is no
+// warnIfNeedsOldLog warns of a bug at a new entry if that needs the old log, or the Restore after it. It is no
 // violation, since new entries may lead to the same state.
-func (x *exchange) suspectOldLog(f *session.Failure) {
+func (x *upgradeTrial) warnIfNeedsOldLog(f *session.Failure) {
 	if !f.Response.IsRuntimeError && !f.IsProperty() || x.search.isValid(x.script.Entries[f.At]) {
 		return
 	}
@@ -65,25 +65,25 @@ func (x *exchange) suspectOldLog(f *session.Failure) {
 }
 
 // blameOldSnapshot adds the failure of the upgraded machine, unless the new version alone is to blame.
-func (x *exchange) blameOldSnapshot(upgraded, control *result) {
+func (x *upgradeTrial) blameOldSnapshot(upgraded, control *runResult) {
 	f, own := upgraded.failure, control.failure
 	switch {
 	case own == nil || own.Method != f.Method || own.At != f.At:
 		x.add(x.laterFailureOf(upgradedFails, f))
 	case f.IsProperty() && x.acceptsProperty(f):
 	case f.IsProperty() && len(control.Replies) == 0:
-		x.add(x.failureOf(x.new, oldDataIsInvalid, f).unusualIf(x.hasUntested(x.script)))
+		x.add(x.failureOf(x.new, oldDataIsInvalid, f).unusualIf(x.hasUntestedEntry(x.script)))
 	default:
 		x.abandonAt(x.new, own)
 	}
 }
 
-func (x *exchange) acceptsProperty(f *session.Failure) bool {
+func (x *upgradeTrial) acceptsProperty(f *session.Failure) bool {
 	return x.options.Accepted.Accepts(accept.In(accept.Property, f.Method))
 }
 
 // laterFailureOf returns the mismatch for a failure of the new version after the upgrade.
-func (x *exchange) laterFailureOf(r *upgradeRule, f *session.Failure) *mismatch {
+func (x *upgradeTrial) laterFailureOf(r *upgradeRule, f *session.Failure) *mismatch {
 	m := x.failureOf(x.new, r, f)
 	m.script = x.script
 	if f.IsAtEntry() {
@@ -93,7 +93,7 @@ func (x *exchange) laterFailureOf(r *upgradeRule, f *session.Failure) *mismatch 
 }
 
 // compareDrift compares what the last snapshots of the two machines restore.
-func (x *exchange) compareDrift(s *states, upgraded, control *result) {
+func (x *upgradeTrial) compareDrift(s *upgradeStates, upgraded, control *runResult) {
 	end := len(x.script.Entries)
 	a, b := x.restore(x.new, upgraded.Final, end), x.restore(x.new, control.Final, end)
 	if a.state == nil && a.failure != nil && b.state != nil {
@@ -101,11 +101,11 @@ func (x *exchange) compareDrift(s *states, upgraded, control *result) {
 	}
 
 	drift := slices.DeleteFunc(x.compare(x.new, laterRole, a, b), func(d image.Difference) bool {
-		return x.new.isStamp(d) || x.isReencoded(d) || slices.Contains(s.newKinds, d.Kind)
+		return x.new.differsWhenEmpty(d) || x.isReencoded(d) || slices.Contains(s.newStatePatterns, d.Kind)
 	})
 
 	// New state that differs already may move with its row. It does harm once it changes old data.
-	if s.newKinds != nil && len(drift) > 0 {
+	if s.newStatePatterns != nil && len(drift) > 0 {
 		first, second := x.restore(x.old, upgraded.Final, end), x.restore(x.old, control.Final, end)
 		seen := withoutProvisional(x.seenByOld(laterRole, first, second))
 		if first.state != nil && second.state != nil && len(seen) == 0 {

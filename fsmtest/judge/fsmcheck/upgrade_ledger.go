@@ -17,7 +17,7 @@ type upgradeLedger struct {
 
 // violationOf returns the reported violation with a cause, or nil. The caller holds the lock.
 func (l *upgradeLedger) violationOf(cause string) *Violation {
-	i := slices.IndexFunc(l.violations, func(v *Violation) bool { return slices.Contains(v.areas, cause) })
+	i := slices.IndexFunc(l.violations, func(v *Violation) bool { return slices.Contains(v.causes, cause) })
 	if i < 0 {
 		return nil
 	}
@@ -59,14 +59,14 @@ func (l *upgradeLedger) add(all []*mismatch, v *Violation) {
 	}
 }
 
-// giveUp enters a mismatch that cannot be reported. A possible violation makes the search undecided.
-func (l *upgradeLedger) giveUp(m *mismatch, reason string) {
+// addUnreportable enters a mismatch that cannot be reported. A possible violation makes the search undecided.
+func (l *upgradeLedger) addUnreportable(m *mismatch, reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.unconfirmed[m.key()]++
 	if l.unconfirmed[m.key()] == 1 && (m.isViolation() || m.changesEffect()) {
-		l.reasons = ordered.Add(l.reasons, reason)
-	} else if l.unconfirmed[m.key()] == 1 && m.isDifference {
+		l.undecidedReasons = ordered.Add(l.undecidedReasons, reason)
+	} else if l.unconfirmed[m.key()] == 1 && m.isUpgradeDifference {
 		l.caveats = ordered.Add(l.caveats, reason)
 	}
 	if l.unconfirmed[m.key()] == maxUnconfirmed {

@@ -14,8 +14,8 @@ import (
 func (us *upgradeSearch) hasOnlyLogs() bool { return us.program.NeverSnapshots }
 
 // judgeByLog replaces the stages of an exchange that need an old snapshot.
-func (x *exchange) judgeByLog(last upgradeStage) {
-	if x.abandoned() != nil || !x.replayed.isComplete() {
+func (x *upgradeTrial) judgeByLog(last upgradeStage) {
+	if x.abandoned() != nil || !x.newRun.isComplete() {
 		return
 	}
 	x.compareLiveStates()
@@ -23,7 +23,7 @@ func (x *exchange) judgeByLog(last upgradeStage) {
 	if x.new.hasProperties() {
 		if run := x.replayWithProperties(x.script.Cut); run.failure.IsProperty() {
 			if !x.acceptsProperty(run.failure) {
-				x.add(x.failureOf(x.new, oldLogFails, run.failure).unusualIf(x.hasUntested(x.script)))
+				x.add(x.failureOf(x.new, oldLogFails, run.failure).unusualIf(x.hasUntestedEntry(x.script)))
 			}
 			return
 		}
@@ -34,37 +34,37 @@ func (x *exchange) judgeByLog(last upgradeStage) {
 
 	upgraded := x.replayWithProperties(len(x.script.Entries))
 	for times := 1; upgraded.failure.IsAtEntry() && upgraded.failure.At >= x.script.Cut && x.abandoned() == nil; times++ {
-		x.suspectOldLog(upgraded.failure)
+		x.warnIfNeedsOldLog(upgraded.failure)
 		x.removeFailed(x.new, upgraded.failure, times)
 		upgraded = x.replayWithProperties(len(x.script.Entries))
 	}
 	if upgraded.isComplete() {
 		x.search.countLater(x.script, upgraded)
-		x.tryOnOld(upgraded)
+		x.tryLaterEntriesOnOld(upgraded)
 	}
 }
 
 // replayWithProperties applies the first n entries on the new version.
-func (x *exchange) replayWithProperties(n int) *result {
+func (x *upgradeTrial) replayWithProperties(n int) *runResult {
 	x.settings.properties = check.AfterEachCall
 	defer func() { x.settings.properties = 0 }()
 	return x.runFrom(x.new, nil, 0, n)
 }
 
 // compareLiveStates looks for an old entry whose effect has changed, though no reply shows that.
-func (x *exchange) compareLiveStates() {
-	before, after := x.portable(x.original.End), x.portable(x.replayed.End)
+func (x *upgradeTrial) compareLiveStates() {
+	before, after := x.normalize(x.oldRun.End), x.normalize(x.newRun.End)
 	x.observe(x.old.name, ownRole, before)
 	x.observe(x.new.name, ownRole, after)
 
-	initial := image.SharedDifferences(x.portable(x.old.empty.Image), x.portable(x.new.empty.Image))
+	initial := image.SharedDifferences(x.normalize(x.old.emptyState.Image), x.normalize(x.new.emptyState.Image))
 	for _, d := range image.SharedDifferences(before, after) {
 		isInitial := slices.ContainsFunc(initial, func(other image.Difference) bool {
 			return other.Path == d.Path && len(image.Distinct(other.Before, d.Before)) == 0
 		})
 		varies := slices.ContainsFunc(x.both(), func(v *version) bool { return v.noise.has(d) || x.isNoise(v.name, d) })
 		if !isInitial && !varies && !x.isReencoded(d) {
-			x.add(x.differenceOf(effectDiffers, d).unusualIf(x.hasUntested(x.script)))
+			x.add(x.differenceOf(effectDiffers, d).unusualIf(x.hasUntestedEntry(x.script)))
 		}
 	}
 }

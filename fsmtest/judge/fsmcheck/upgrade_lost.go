@@ -34,7 +34,7 @@ func wordsOf(text string) []string {
 func (v vocabulary) contains(word string) bool { return v.words[word] || strings.Contains(v.all, word) }
 
 // logVocabulary returns that of the old log's commands.
-func (x *exchange) logVocabulary() vocabulary {
+func (x *upgradeTrial) logVocabulary() vocabulary {
 	var texts []string
 	for _, e := range x.oldLog().Entries {
 		if !e.IsConfiguration() {
@@ -45,28 +45,28 @@ func (x *exchange) logVocabulary() vocabulary {
 }
 
 // findLostValues adds the values of the old state that the new version lacks, and that do not return in a round trip.
-func (x *exchange) findLostValues(s *states) {
-	if s.own.state == nil {
+func (x *upgradeTrial) findLostValues(s *upgradeStates) {
+	if s.oldFromOld.state == nil {
 		return
 	}
 
-	returns := keptPaths(s.own, s.roundTrip)
-	texts := slices.Concat(textsOf(s.fromOld.raw), textsOf(s.fromOld.state), textsOf(s.roundTrip.state))
+	returns := keptPaths(s.oldFromOld, s.roundTrip)
+	texts := slices.Concat(textsOf(s.newFromOld.raw), textsOf(s.newFromOld.state), textsOf(s.roundTrip.state))
 	if x.new.hasUnreadState() {
-		texts = append(texts, string(s.fromOld.saved))
+		texts = append(texts, string(s.newFromOld.saved))
 	}
 	kept, sent := vocabularyOf(texts...), x.logVocabulary()
 
 	// Restore may make up values of its own, which learnNoise finds.
-	x.observe(x.old.name, ownRole, s.own.state)
+	x.observe(x.old.name, ownRole, s.oldFromOld.state)
 
 	type place struct {
 		rule *upgradeRule
 		kind string
 	}
 	counts := map[place]int{}
-	image.EachValue(s.own.state, s.fromOld.state, func(d image.Difference) {
-		isData := !d.Before.Zero && !x.constants[d.Before.Text] && !x.old.noise.has(d) && isPlainText(d.Before.Text)
+	image.EachValue(s.oldFromOld.state, s.newFromOld.state, func(d image.Difference) {
+		isData := !d.Before.Zero && !x.constantTexts[d.Before.Text] && !x.old.noise.has(d) && isPlainText(d.Before.Text)
 		if !isData || isKept(d) || returns[d.Path] || counts[place{dataIsLost, d.Kind}] == image.MaxOfKind {
 			return
 		}
@@ -81,7 +81,7 @@ func (x *exchange) findLostValues(s *states) {
 func isKept(d image.Difference) bool { return d.After != nil && d.After.Text == d.Before.Text }
 
 // keptPaths returns the set of the paths at which b has the value of a.
-func keptPaths(a, b *restoration) map[string]bool {
+func keptPaths(a, b *restoredMachine) map[string]bool {
 	paths := map[string]bool{}
 	if a.state != nil {
 		image.EachValue(a.state, b.state, func(d image.Difference) { paths[d.Path] = isKept(d) })
@@ -111,14 +111,14 @@ func ruleOfLoss(d image.Difference, kept, sent vocabulary) *upgradeRule {
 }
 
 // compareUnread compares the next snapshots of the new version's machines, if it has state that no image holds.
-func (x *exchange) compareUnread(s *states) {
-	a, b := s.fromOld.saved, s.fromNew.saved
+func (x *upgradeTrial) compareUnread(s *upgradeStates) {
+	a, b := s.newFromOld.saved, s.newFromNew.saved
 	if !x.new.hasUnreadState() || s.hasDiverged || a == nil || b == nil || histogramOf(a) == histogramOf(b) {
 		return
 	}
 
 	d := bytesDifference(a, b)
-	if word := x.lostWord(d, string(x.original.Final)); word != "" {
+	if word := x.lostWord(d, string(x.oldRun.Final)); word != "" {
 		m := x.differenceOf(stateDiffers, d)
 		m.lines = append(m.lines, fmt.Sprintf("%q is in the old snapshot, and is lost", word))
 		x.add(m)
@@ -137,7 +137,7 @@ func bytesDifference(before, after []byte) image.Difference {
 
 // lostWord returns a word of the commands and of the old bytes that only d.After has, or "". It shows a loss in bytes of
 // an unknown format.
-func (x *exchange) lostWord(d image.Difference, old string) string {
+func (x *upgradeTrial) lostWord(d image.Difference, old string) string {
 	// Binary data has short words by chance.
 	const shortest = 4
 	isText := isPlainText(d.After.Text)
@@ -151,10 +151,10 @@ func (x *exchange) lostWord(d image.Difference, old string) string {
 }
 
 // isMigratedWithLoss reports whether the new version has rewritten a binary row of an old snapshot, and lost a word.
-func (x *exchange) isMigratedWithLoss(s *states, d image.Difference) bool {
+func (x *upgradeTrial) isMigratedWithLoss(s *upgradeStates, d image.Difference) bool {
 	if !isBinaryRow(d.Before) || !isBinaryRow(d.After) {
 		return false
 	}
-	old := textsOf(s.own.raw)
+	old := textsOf(s.oldFromOld.raw)
 	return !slices.Contains(old, d.Before.Text) && x.lostWord(d, strings.Join(old, "\n")) != ""
 }

@@ -20,7 +20,7 @@ type mismatch struct {
 	// isUnusual is set if it needs an entry that no old server may have proposed.
 	isUnusual bool
 	// isAtNewCommand is policy.NewCommand, and isDifference is Violation.IsUpgradeDifference.
-	isAtNewCommand, isDifference bool
+	isAtNewCommand, isUpgradeDifference bool
 
 	// subject is the field, the function or the kind of command.
 	subject string
@@ -28,12 +28,12 @@ type mismatch struct {
 	difference image.Difference
 	// cause is the same for all signs of one defect, such as the fields of a table. So is alias, unless it is "".
 	cause, alias string
-	// failure describes a call that has failed, and lines the values that differ.
-	failure string
-	lines   []string
-	// call is that call, and runner that of its version. Both are nil for a difference.
-	call   *session.Failure
-	runner *runner
+	// failureText describes a call that has failed, and lines the values that differ.
+	failureText string
+	lines       []string
+	// failedCall is that call, and runner that of its version. Both are nil for a difference.
+	failedCall *session.Failure
+	runner     *runner
 	// unsetField is that of the failure. Unless it is "", the mismatch only warns.
 	unsetField string
 	// hint is further advice, or "".
@@ -42,8 +42,8 @@ type mismatch struct {
 	// script shows it, and replies has the old version's replies before the upgrade.
 	script  script
 	replies map[int]session.Reply
-	// exchange has found it.
-	exchange *exchange
+	// trial has found it.
+	trial *upgradeTrial
 }
 
 func (m *mismatch) unusualIf(is bool) *mismatch {
@@ -60,8 +60,8 @@ func (m *mismatch) changesEffect() bool {
 	return m.rule == effectDiffers && m.severity == policy.Undecided
 }
 
-// name returns the name by which a directive accepts m.
-func (m *mismatch) name() accept.Finding {
+// acceptName returns the name by which a directive accepts m.
+func (m *mismatch) acceptName() accept.Finding {
 	if m.isUnusual {
 		return accept.In(accept.UnusualEntry, subjectOf(m.subject))
 	}
@@ -70,20 +70,20 @@ func (m *mismatch) name() accept.Finding {
 
 // key tells differences apart from other warnings, so that a harmless one with the same cause does not hide them.
 func (m *mismatch) key() defectKey {
-	if m.isDifference {
-		return defectKey{check: string(m.name().Check), area: m.cause + ", between the versions"}
+	if m.isUpgradeDifference {
+		return defectKey{check: string(m.acceptName().Check), area: m.cause + ", between the versions"}
 	}
-	return defectKey{check: string(m.name().Check), area: m.cause}
+	return defectKey{check: string(m.acceptName().Check), area: m.cause}
 }
 
 // differenceOf returns the mismatch for a difference in the state after the old log.
-func (x *exchange) differenceOf(r *upgradeRule, d image.Difference) *mismatch {
+func (x *upgradeTrial) differenceOf(r *upgradeRule, d image.Difference) *mismatch {
 	table, _, _ := strings.Cut(areaOf(d), "[*]")
 	return &mismatch{rule: r, subject: areaOf(d), difference: d, cause: table, script: x.oldLog(),
 		lines: []string{x.differenceText(r, PathText(d.Path), d)}}
 }
 
-func (p *pair) differenceText(r *upgradeRule, place string, d image.Difference) string {
+func (p *versionPair) differenceText(r *upgradeRule, place string, d image.Difference) string {
 	before, after := d.Sides()
 	if isKey := d.After == nil && strings.HasSuffix(d.Path, "["+before+"]"); isKey {
 		before = "present"
@@ -92,14 +92,14 @@ func (p *pair) differenceText(r *upgradeRule, place string, d image.Difference) 
 }
 
 // failureOf returns the mismatch for a failure of a version after the old log.
-func (x *exchange) failureOf(v *version, r *upgradeRule, f *session.Failure) *mismatch {
+func (x *upgradeTrial) failureOf(v *version, r *upgradeRule, f *session.Failure) *mismatch {
 	return &mismatch{rule: r, subject: cmp.Or(f.Response.Function, f.Method), script: x.oldLog(),
-		cause: v.name + " " + f.Method + atClause(f), failure: v.failureText(f),
-		call: f, runner: v.runner, unsetField: v.program.UnsetField(&f.Response)}
+		cause: v.name + " " + f.Method + atClause(f), failureText: v.failureText(f),
+		failedCall: f, runner: v.runner, unsetField: v.program.UnsetField(&f.Response)}
 }
 
 // add adds a mismatch, and reports whether it counts.
-func (x *exchange) add(m *mismatch) bool {
+func (x *upgradeTrial) add(m *mismatch) bool {
 	// The directive for a violation also covers that change at an unusual entry.
 	accepted := x.options.Accepted
 	isAcceptedIn := func(c accept.Check) bool {
@@ -107,7 +107,7 @@ func (x *exchange) add(m *mismatch) bool {
 		return isNamed(m.subject) || slices.ContainsFunc(aliasesOf(m.difference), isNamed) ||
 			AcceptsDeclared(accepted, c, m.difference)
 	}
-	if x.abandoned() != nil || isAcceptedIn(m.name().Check) || isAcceptedIn(m.rule.check) {
+	if x.abandoned() != nil || isAcceptedIn(m.acceptName().Check) || isAcceptedIn(m.rule.check) {
 		return false
 	}
 	if x.start != nil && slices.ContainsFunc(x.start.acceptedAs(m), isAcceptedIn) {
@@ -115,17 +115,17 @@ func (x *exchange) add(m *mismatch) bool {
 	}
 
 	m.severity = x.severityOf(m, x.search.failOnDifferences)
-	m.isDifference = x.severityOf(m, true) == policy.Violation && x.severityOf(m, false) == policy.Warning
+	m.isUpgradeDifference = x.severityOf(m, true) == policy.Violation && x.severityOf(m, false) == policy.Warning
 	if m.severity == policy.Undecided && m.unsetField != "" {
 		x.ledger.undecided("in a rollback, " + metadata.UnsetCaveat(m.unsetField))
 	}
-	m.replies = x.original.Replies
-	m.exchange = x
+	m.replies = x.oldRun.Replies
+	m.trial = x
 	x.found = append(x.found, m)
 	return true
 }
 
-func (x *exchange) severityOf(m *mismatch, failOnDifferences bool) policy.Severity {
+func (x *upgradeTrial) severityOf(m *mismatch, failOnDifferences bool) policy.Severity {
 	return policy.Classify(policy.Observation{Subject: policy.Upgrade, Facts: policy.Facts{
 		policy.Advisory:          m.rule.onlyWarns,
 		policy.ChangedEffect:     m.rule == effectDiffers,
@@ -140,14 +140,14 @@ func (x *exchange) severityOf(m *mismatch, failOnDifferences bool) policy.Severi
 	}})
 }
 
-func (x *exchange) has(r *upgradeRule) bool {
+func (x *upgradeTrial) has(r *upgradeRule) bool {
 	return slices.ContainsFunc(x.found, func(m *mismatch) bool { return m.rule == r })
 }
 
 // withOthers returns m and the other differences that its shrunk log shows. They are likely to have one cause.
 func (m *mismatch) withOthers() []*mismatch {
 	all := []*mismatch{m}
-	for _, other := range m.exchange.found {
+	for _, other := range m.trial.found {
 		isAlike := other.isViolation() == m.isViolation() && (other.rule == m.rule || m.isViolation())
 		isThere := other.rule.stage == m.rule.stage && len(other.script.Entries) == len(m.script.Entries)
 		if other != m && isAlike && isThere {
@@ -157,9 +157,9 @@ func (m *mismatch) withOthers() []*mismatch {
 
 	// A lost row needs no line for each of its fields.
 	return slices.DeleteFunc(slices.Clone(all), func(part *mismatch) bool {
-		name := part.name()
+		name := part.acceptName()
 		return part != m && slices.ContainsFunc(all, func(whole *mismatch) bool {
-			return whole.cause == part.cause && whole.name() != name && whole.name().Covers(name)
+			return whole.cause == part.cause && whole.acceptName() != name && whole.acceptName().Covers(name)
 		})
 	})
 }

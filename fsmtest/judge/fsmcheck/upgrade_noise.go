@@ -9,8 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// observation names an image that an exchange has compared. The images of a group have the same types.
-type observation struct {
+// imageKey names an image that an exchange has compared. The images of a group have the same types.
+type imageKey struct {
 	group, role string
 	side        int
 }
@@ -22,7 +22,7 @@ const (
 )
 
 // isMigrated reports whether the image follows from the new version's Restore of an old snapshot.
-func (o observation) isMigrated() bool {
+func (o imageKey) isMigrated() bool {
 	if o.side == 0 {
 		return o.role == upgradeRole || o.role == laterRole
 	}
@@ -39,20 +39,20 @@ func placeOf(group string, d image.Difference) noisyPlace {
 	return noisyPlace{group: group, kind: d.Kind, isAbsent: (d.Before == nil) != (d.After == nil)}
 }
 
-func (x *exchange) observe(group, role string, sides ...*image.Image) {
+func (x *upgradeTrial) observe(group, role string, sides ...*image.Image) {
 	for i, m := range sides {
-		x.observed[observation{group, role, i}] = m
+		x.observed[imageKey{group, role, i}] = m
 	}
 }
 
 // differences returns those between two images that are no noise.
-func (x *exchange) differences(group, role string, a, b *image.Image) []image.Difference {
+func (x *upgradeTrial) differences(group, role string, a, b *image.Image) []image.Difference {
 	x.observe(group, role, a, b)
 	return slices.DeleteFunc(image.Distinct(a, b), func(d image.Difference) bool { return x.isNoise(group, d) })
 }
 
 // isNoise reports whether a version differs from itself at the place of d. The verdict then names that.
-func (p *pair) isNoise(group string, d image.Difference) bool {
+func (p *versionPair) isNoise(group string, d image.Difference) bool {
 	if !p.noise[placeOf(group, d)] {
 		return false
 	}
@@ -63,26 +63,26 @@ func (p *pair) isNoise(group string, d image.Difference) bool {
 	} else if group == bytesArea {
 		place = bytesArea
 	}
-	p.search.update(func() { p.search.noisy = ordered.Add(p.search.noisy, place) })
+	p.search.update(func() { p.search.noisyAreas = ordered.Add(p.search.noisyAreas, place) })
 	return true
 }
 
-// noteReads adds the variations of the sources that a run has read. Both versions read one clock, but the same random
+// noteVariations adds the variations of the sources that a run has read. Both versions read one clock, but the same random
 // numbers or map order only if they make the same calls.
-func (x *exchange) noteReads(run *result) {
+func (x *upgradeTrial) noteVariations(run *runResult) {
 	for _, in := range []session.Phase{session.InApply, session.InSnapshots} {
 		for _, source := range sourcesOf(run.Sites[in]) {
 			for variant := 1; variant <= 2 && (source == protocol.MapOrder || source == protocol.Random); variant++ {
 				varied := session.Environment{Phase: in, Variation: protocol.Variation{Source: source, Variant: variant}}
-				x.reads = ordered.Add(x.reads, settings{Environment: varied})
+				x.variations = ordered.Add(x.variations, settings{Environment: varied})
 			}
 		}
 	}
 }
 
 // isOnlyNoise reports whether m lies where a version differs from itself. That is no fault of the upgrade.
-func (p *pair) isOnlyNoise(m *mismatch) bool {
-	if m.failure != "" {
+func (p *versionPair) isOnlyNoise(m *mismatch) bool {
+	if m.failureText != "" {
 		return false
 	}
 	p.learnNoise(m)
@@ -90,22 +90,22 @@ func (p *pair) isOnlyNoise(m *mismatch) bool {
 }
 
 // learnNoise adds the places that differ if the script of m runs in other processes, or with a varied source.
-func (p *pair) learnNoise(m *mismatch) {
-	base := p.exchangeFor(m, m.script, settings{})
+func (p *versionPair) learnNoise(m *mismatch) {
+	base := p.runTrialFor(m, m.script, settings{})
 	p.old.host.Stop()
 	p.new.host.Stop()
 
 	var found []noisyPlace
-	for _, how := range append([]settings{{}}, base.reads...) {
-		p.resume()
-		found = append(found, base.variesIn(p.exchangeFor(m, m.script, how))...)
+	for _, how := range append([]settings{{}}, base.variations...) {
+		p.clearAbandoned()
+		found = append(found, base.variesIn(p.runTrialFor(m, m.script, how))...)
 	}
-	p.resume()
+	p.clearAbandoned()
 
 	// If each version's test files have generated another key, whatever follows from it differs between the versions.
 	if p.old.search.fixtures.MayDiffer(p.new.search.fixtures) {
-		found = append(found, base.variesIn(p.exchangeWithOtherFixtures(m))...)
-		p.resume()
+		found = append(found, base.variesIn(p.runTrialWithOtherFixtures(m))...)
+		p.clearAbandoned()
 	}
 
 	for _, place := range found {
@@ -113,8 +113,8 @@ func (p *pair) learnNoise(m *mismatch) {
 	}
 }
 
-// exchangeWithOtherFixtures runs the script of m in processes whose test files get other random numbers and clocks.
-func (p *pair) exchangeWithOtherFixtures(m *mismatch) *exchange {
+// runTrialWithOtherFixtures runs the script of m in processes whose test files get other random numbers and clocks.
+func (p *versionPair) runTrialWithOtherFixtures(m *mismatch) *upgradeTrial {
 	for _, v := range p.both() {
 		v.host.Stop()
 		v.host.VariesFixtures = true
@@ -123,12 +123,12 @@ func (p *pair) exchangeWithOtherFixtures(m *mismatch) *exchange {
 			v.host.VariesFixtures = v.search.fixtures.Varies
 		}()
 	}
-	return p.exchangeFor(m, m.script, settings{})
+	return p.runTrialFor(m, m.script, settings{})
 }
 
 // variesIn returns the places in which another run of the same script differs.
-func (x *exchange) variesIn(twin *exchange) (places []noisyPlace) {
-	varies := func(at observation) []image.Difference {
+func (x *upgradeTrial) variesIn(twin *upgradeTrial) (places []noisyPlace) {
+	varies := func(at imageKey) []image.Difference {
 		if x.observed[at] == nil || twin.observed[at] == nil {
 			return nil
 		}
@@ -136,7 +136,7 @@ func (x *exchange) variesIn(twin *exchange) (places []noisyPlace) {
 	}
 
 	// A migration that varies although the old state does not is a defect, which no other search would meet.
-	isOldStable := len(slices.DeleteFunc(varies(observation{group: x.old.name, role: ownRole}), x.old.noise.has)) == 0
+	isOldStable := len(slices.DeleteFunc(varies(imageKey{group: x.old.name, role: ownRole}), x.old.noise.has)) == 0
 	for at := range x.observed {
 		if at.isMigrated() && isOldStable {
 			continue

@@ -15,8 +15,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 )
 
-// pair is one job of an Upgrade.
-type pair struct {
+// versionPair is one job of an Upgrade.
+type versionPair struct {
 	search *upgradeSearch
 	// These three are the search's.
 	options *Options
@@ -26,12 +26,12 @@ type pair struct {
 	old, new *version
 	// noise has the places of the current log in which a version differs from itself.
 	noise map[noisyPlace]bool
-	// constants has the strings that an old machine holds without any entry.
-	constants map[string]bool
+	// constantTexts has the strings that an old machine holds without any entry.
+	constantTexts map[string]bool
 	// skipsNewEntries is set once the old version has hung at an entry of the new one.
 	skipsNewEntries bool
-	// diskStamps has the differences that a start on the old disk leaves without any entry. It is nil until needed.
-	diskStamps *[]image.Difference
+	// emptyDiskDiffs has the differences that a start on the old disk leaves without any entry. It is nil until needed.
+	emptyDiskDiffs *[]image.Difference
 }
 
 // version runs the machines of one of the two programs.
@@ -40,42 +40,42 @@ type version struct {
 	narrator
 	// name is "old" or "new".
 	name string
-	// stamps has the differences that it sees between the two versions' snapshots without any entry.
-	stamps []image.Difference
+	// emptyStateDiffs has the differences that it sees between the two versions' snapshots without any entry.
+	emptyStateDiffs []image.Difference
 }
 
-func (p *pair) both() []*version { return []*version{p.old, p.new} }
+func (p *versionPair) both() []*version { return []*version{p.old, p.new} }
 
 // work judges logs until the search has no more.
-func (p *pair) work() error {
+func (p *versionPair) work() error {
 	for _, v := range p.both() {
 		defer v.close()
 		if err := v.learnBaseline(); err != nil {
-			return p.search.unlessDenied(v.abandoned, fmt.Errorf("the %s version: %w", v.name, err))
+			return p.search.errorUnlessDenied(v.abandoned, fmt.Errorf("the %s version: %w", v.name, err))
 		}
 	}
 	p.shareBootstrap()
-	p.learnStamps()
-	p.search.learnsValid.Do(p.learnValid)
+	p.learnEmptyStateDiffs()
+	p.search.learnValidOnce.Do(p.learnValid)
 	return p.search.eachJob(p.old.ctx, p.judgeLog)
 }
 
 // abandoned returns the reason for which the current log cannot be judged, or nil.
-func (p *pair) abandoned() *abandonment { return cmp.Or(p.old.abandoned, p.new.abandoned) }
+func (p *versionPair) abandoned() *abandonment { return cmp.Or(p.old.abandoned, p.new.abandoned) }
 
-func (p *pair) resume() {
-	p.old.resume()
-	p.new.resume()
+func (p *versionPair) clearAbandoned() {
+	p.old.clearAbandoned()
+	p.new.clearAbandoned()
 }
 
 // judgeLog judges upgrades in a log of the old version, and enters the outcome into the search.
-func (p *pair) judgeLog(j job) error {
-	p.old.take(j)
+func (p *versionPair) judgeLog(j job) error {
+	p.old.startJob(j)
 
-	random := j.laterRandom(p.options.Seed)
+	random := j.runRandom(p.options.Seed)
 	if j.isGenerated() {
 		if p.old.explorer == nil {
-			p.old.exploring(false).Preview = p.preview
+			p.old.ensureExplorer(false).Preview = p.preview
 		}
 		if err := p.search.generated.propose(p.old.runner, p.old.explorer, random); err != nil {
 			return err
@@ -84,7 +84,7 @@ func (p *pair) judgeLog(j job) error {
 		j = p.old.job
 		j.scripts = upgradesIn(j, random)
 	}
-	p.new.take(j)
+	p.new.startJob(j)
 	if p.options.isReplay {
 		j.scripts = j.scripts[:1]
 	}
@@ -92,20 +92,20 @@ func (p *pair) judgeLog(j job) error {
 	// The log counts by its first script, which has the most entries before the upgrade.
 	x := p.judgeScript(p.withNewEntries(j.scripts[0], random))
 	for _, s := range j.scripts[1:] {
-		if p.abandoned() == nil && !p.ledger.isDecided() && !p.search.isOver(j) {
+		if p.abandoned() == nil && !p.ledger.isDecided() && !p.search.isOutOfTime(j) {
 			p.judgeScript(p.withNewEntries(s, random))
-			p.resume()
+			p.clearAbandoned()
 		}
 	}
 
 	switch a := p.abandoned(); {
 	case a == nil:
 		j.depth = walk.AllChecks
-		p.search.finish(j, x.oldLog(), x.original)
+		p.search.recordJudgedLog(j, x.oldLog(), x.oldRun)
 	case a.err != nil:
 		return a.err
 	default:
-		p.search.lose(j, a)
+		p.search.recordLostLog(j, a)
 	}
 	return nil
 }
@@ -122,17 +122,17 @@ func upgradesIn(j job, random *rand.Rand) []script {
 }
 
 // judgeScript runs the exchange of a script, and reports its mismatches.
-func (p *pair) judgeScript(s script) *exchange {
+func (p *versionPair) judgeScript(s script) *upgradeTrial {
 	p.noise = map[noisyPlace]bool{}
-	x := p.exchange(s)
+	x := p.runTrial(s)
 	if p.abandoned() == nil && p.isolateIfShared() {
-		x = p.exchange(s)
+		x = p.runTrial(s)
 	}
 
 	for {
 		// What was found before a loss still counts.
 		a, noise := p.abandoned(), len(p.noise)
-		p.resume()
+		p.clearAbandoned()
 		p.reportAll(x.found)
 		if a != nil {
 			p.old.abandon(a)
@@ -143,13 +143,13 @@ func (p *pair) judgeScript(s script) *exchange {
 			p.tryOldDisks(x)
 			return x
 		}
-		x = p.exchange(s)
+		x = p.runTrial(s)
 	}
 }
 
 // learnValid applies the given logs on the old version. One test may show the refusal of a command, and another its
 // success. A slow machine has no time for all, and learns of the others as they are judged.
-func (p *pair) learnValid() {
+func (p *versionPair) learnValid() {
 	const share = 0.2
 	for _, log := range p.inputs.Given {
 		var spent float64
@@ -160,22 +160,22 @@ func (p *pair) learnValid() {
 		s := script{Entries: fsmlog.EntriesOf(log)}
 		p.old.job.clock = log.Clock
 		p.search.learnValid(s.Entries, p.old.play(s, check.Uninterrupted))
-		p.resume()
+		p.clearAbandoned()
 	}
 }
 
 // isolateIfShared reports whether it has found that the machines of a version cannot share a process.
-func (p *pair) isolateIfShared() (found bool) {
+func (p *versionPair) isolateIfShared() (found bool) {
 	for _, v := range p.both() {
-		found = v.findsSharing() || found
-		v.resume()
+		found = v.isolateIfSharing() || found
+		v.clearAbandoned()
 	}
 	return found
 }
 
 // withNewEntries returns s with further entries of both versions. Old commands read what the snapshot has brought, and
 // new ones write what it lacks.
-func (p *pair) withNewEntries(s script, random *rand.Rand) script {
+func (p *versionPair) withNewEntries(s script, random *rand.Rand) script {
 	us := p.search
 	if us.options.isReplay {
 		return s
@@ -199,32 +199,32 @@ func (p *pair) withNewEntries(s script, random *rand.Rand) script {
 
 	if generates {
 		// The walk ends at a failure, which may come before the new entries.
-		entries := p.new.exploring(false).Extended(walk.Route{Entries: s.Entries, Clock: p.old.job.clock}, random)
+		entries := p.new.ensureExplorer(false).Extended(walk.Route{Entries: s.Entries, Clock: p.old.job.clock}, random)
 		if len(entries) > len(s.Entries) {
 			s.Entries = entries
 		}
-		p.resume()
+		p.clearAbandoned()
 	}
 	return s
 }
 
-// attempt returns the result of a run, in which a crash or a hang is a failure like any other. The caller has the other
+// executeTolerant returns the result of a run, in which a crash or a hang is a failure like any other. The caller has the other
 // version to decide whose fault that is.
-func (v *version) attempt(how settings, ops check.Ops) *result {
-	hasEnded := func(r *result) bool {
+func (v *version) executeTolerant(how settings, ops check.Ops) *runResult {
+	hasEnded := func(r *runResult) bool {
 		return r.failure.HasEnded() && r.failure.Op != protocol.Capture && r.failure.Op != protocol.AtRest
 	}
 
-	v.acceptsEntries = true
+	v.entriesKnownGood = true
 	r := v.execute(how, ops...)
 
 	// Earlier machines may be to blame, and a request with several entries does not show the fatal one.
 	if !v.isolated && (hasEnded(r) || v.abandoned.is(sharedProcessCrashed)) {
-		v.resume()
+		v.clearAbandoned()
 		v.inNewProcesses(func() { r = v.execute(how, ops...) })
 	}
 	if hasEnded(r) {
-		v.resume()
+		v.clearAbandoned()
 	}
 	return r
 }

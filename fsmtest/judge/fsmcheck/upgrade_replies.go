@@ -14,36 +14,36 @@ import (
 
 // compareOutcomes compares the replies of the two versions to the old log. It returns the position of the first entry
 // that only one of them refuses or knows, or -1.
-func (x *exchange) compareOutcomes() int {
+func (x *upgradeTrial) compareOutcomes() int {
 	for i, e := range x.oldLog().Entries {
-		before, after := x.original.Replies[i].Value, x.replayed.Replies[i].Value
+		before, after := x.oldRun.Replies[i].Value, x.newRun.Replies[i].Value
 		if e.IsConfiguration() || before == nil || after == nil {
 			continue
 		}
 
 		// A generator also tries unknown numbers and names. No old server has sent one that has a meaning now.
-		isNew := x.isNewCommand(i, x.replayed.Replies[i])
+		isNew := x.isNewCommand(i, x.newRun.Replies[i])
 		if isNew && x.inputs.IsGenerated(e) {
-			if !x.original.Replies[i].IsRejected {
-				x.ledger.caveat("generated old logs had no " + x.new.kindOf(e, x.replayed.Replies[i]) +
+			if !x.oldRun.Replies[i].IsRejected {
+				x.ledger.caveat("generated old logs had no " + x.new.kindOf(e, x.newRun.Replies[i]) +
 					", which seems to be a new kind of command")
 			}
 			return i
 		}
 
-		refusal := x.onlyRefusal(i, x.original, x.replayed)
+		refusal := x.oneSidedRefusal(i, x.oldRun, x.newRun)
 		isValid := x.search.isValid(e)
 
 		// A refusal that is only guessed is no evidence for a violation. If it is real, the states differ.
-		if refusal == nil || !statesError(refusal) && (isValid || !isNew && x.failsOnUnusual(i)) {
-			x.compareWording(i)
+		if refusal == nil || !isExplicitError(refusal) && (isValid || !isNew && x.failsOnUnusual(i)) {
+			x.compareReplyValues(i)
 			continue
 		}
 
 		if !x.isNoise(outcomeGroup(e), image.Difference{}) {
-			m := x.outcomeAt(i, x.original, x.replayed)
+			m := x.outcomeAt(i, x.oldRun, x.newRun)
 			m.isAtNewCommand = isNew
-			x.add(m.unusualIf(!isValid || x.hasUntested(m.script)))
+			x.add(m.unusualIf(!isValid || x.hasUntestedEntry(m.script)))
 		}
 		return i
 	}
@@ -51,25 +51,25 @@ func (x *exchange) compareOutcomes() int {
 }
 
 // failsOnUnusual reports whether another outcome of an old entry is a violation, even if that entry is unusual.
-func (x *exchange) failsOnUnusual(at int) bool {
-	kind := x.old.kindOf(x.script.Entries[at], x.original.Replies[at])
+func (x *upgradeTrial) failsOnUnusual(at int) bool {
+	kind := x.old.kindOf(x.script.Entries[at], x.oldRun.Replies[at])
 	return x.search.failOnDifferences && !x.options.Accepted.Accepts(accept.In(accept.UnusualEntry, kind))
 }
 
 // isNewCommand reports whether an entry of the old log is of a kind that only the new version knows. reply is that of
 // the new version.
-func (x *exchange) isNewCommand(at int, reply session.Reply) bool {
+func (x *upgradeTrial) isNewCommand(at int, reply session.Reply) bool {
 	e, oldKinds := x.script.Entries[at], x.old.program.Kinds
 	isNew := func(k int) bool { return !slices.Contains(oldKinds, x.new.program.Kinds[k]) }
-	return len(oldKinds) > 0 && len(x.old.program.KindsOf(e, x.original.Replies[at].Kinds)) == 0 &&
+	return len(oldKinds) > 0 && len(x.old.program.KindsOf(e, x.oldRun.Replies[at].Kinds)) == 0 &&
 		slices.ContainsFunc(x.new.program.KindsOf(e, reply.Kinds), isNew)
 }
 
 func outcomeGroup(e entry) string { return fmt.Sprint("outcome ", e.Index) }
 func replyGroup(e entry) string   { return fmt.Sprint("reply ", e.Index) }
 
-// onlyRefusal returns the reply of the run that has refused an entry, if the other has not.
-func (x *exchange) onlyRefusal(at int, a, b *result) *image.Image {
+// oneSidedRefusal returns the reply of the run that has refused an entry, if the other has not.
+func (x *upgradeTrial) oneSidedRefusal(at int, a, b *runResult) *image.Image {
 	e := x.script.Entries[at]
 	first, second := a.Replies[at].IsRejected, b.Replies[at].IsRejected
 	x.observe(outcomeGroup(e), "", image.NewLeaf(image.Leaf, strconv.FormatBool(first), false),
@@ -84,16 +84,16 @@ func (x *exchange) onlyRefusal(at int, a, b *result) *image.Image {
 	return b.Replies[at].Value
 }
 
-// statesError reports whether a reply is an error, or has a field that reports one. False or a text may be an answer.
-func statesError(reply *image.Image) bool {
+// isExplicitError reports whether a reply is an error, or has a field that reports one. False or a text may be an answer.
+func isExplicitError(reply *image.Image) bool {
 	return reply.IsError() || reply.Form == image.Record && session.IsRejection(reply)
 }
 
 // outcomeAt returns the mismatch of an entry that one version has refused.
-func (x *exchange) outcomeAt(at int, old, new *result) *mismatch {
+func (x *upgradeTrial) outcomeAt(at int, old, new *runResult) *mismatch {
 	kind := x.old.kindOf(x.script.Entries[at], old.Replies[at])
 	m := &mismatch{rule: outcomeChanges, subject: kind, script: x.script.UpTo(at + 1),
-		cause: "outcome of " + kind, alias: "refusal " + withoutValues(x.onlyRefusal(at, old, new).String())}
+		cause: "outcome of " + kind, alias: "refusal " + withoutValues(x.oneSidedRefusal(at, old, new).String())}
 	m.lines = []string{x.differenceText(m.rule, replyPlace(x.script, at, ""),
 		image.Difference{Before: old.Replies[at].Value, After: new.Replies[at].Value})}
 	return m
@@ -104,10 +104,10 @@ var valueInError = regexp.MustCompile(`\\".*?\\"|\d+`)
 // withoutValues returns the text of a refusal without the names and numbers in it.
 func withoutValues(text string) string { return valueInError.ReplaceAllString(text, "") }
 
-// compareWording warns of a value that both versions' replies have, with other contents. Their types may differ.
-func (x *exchange) compareWording(at int) {
+// compareReplyValues warns of a value that both versions' replies have, with other contents. Their types may differ.
+func (x *upgradeTrial) compareReplyValues(at int) {
 	group := replyGroup(x.script.Entries[at])
-	before, after := x.portable(x.original.Replies[at].Value), x.portable(x.replayed.Replies[at].Value)
+	before, after := x.normalize(x.oldRun.Replies[at].Value), x.normalize(x.newRun.Replies[at].Value)
 	x.observe(group, "", before, after)
 
 	image.EachValue(before, after, func(d image.Difference) {
@@ -120,7 +120,7 @@ func (x *exchange) compareWording(at int) {
 }
 
 // compareLaterReplies reports whether the two machines of the new version have replied differently after the upgrade.
-func (x *exchange) compareLaterReplies(upgraded, control *result) bool {
+func (x *upgradeTrial) compareLaterReplies(upgraded, control *runResult) bool {
 	for i := x.script.Cut; i < len(x.script.Entries); i++ {
 		e := x.script.Entries[i]
 		if e.IsConfiguration() || upgraded.Replies[i].Value == nil || control.Replies[i].Value == nil {
@@ -128,7 +128,7 @@ func (x *exchange) compareLaterReplies(upgraded, control *result) bool {
 		}
 
 		m := &mismatch{rule: repliesDiffer, subject: accept.Replies, cause: accept.Replies}
-		a, b := x.portable(upgraded.Replies[i].Value), x.portable(control.Replies[i].Value)
+		a, b := x.normalize(upgraded.Replies[i].Value), x.normalize(control.Replies[i].Value)
 		for _, d := range x.differences(replyGroup(e), laterRole, a, b) {
 			if !x.isReencoded(d) {
 				m.lines = append(m.lines, x.differenceText(m.rule, replyPlace(x.script, i, d.Path), d))
@@ -142,9 +142,9 @@ func (x *exchange) compareLaterReplies(upgraded, control *result) bool {
 	return false
 }
 
-// tryOnOld gives the later entries to the old version, as a new leader would in a rolling upgrade. Only the server
+// tryLaterEntriesOnOld gives the later entries to the old version, as a new leader would in a rolling upgrade. Only the server
 // knows whether it holds them back, so no outcome is a violation.
-func (x *exchange) tryOnOld(upgraded *result) {
+func (x *upgradeTrial) tryLaterEntriesOnOld(upgraded *runResult) {
 	if x.skipsNewEntries {
 		return
 	}
@@ -152,7 +152,7 @@ func (x *exchange) tryOnOld(upgraded *result) {
 	if x.hasOnlyLog {
 		from = 0
 	}
-	old := x.runFrom(x.old, x.original.Final, from, len(x.script.Entries))
+	old := x.runFrom(x.old, x.oldRun.Final, from, len(x.script.Entries))
 	if f := old.failure; f.Is(session.Hang) {
 		x.skipsNewEntries = true
 		x.ledger.caveat("the old version got no further entries after the upgrade, since it hung")
@@ -161,7 +161,7 @@ func (x *exchange) tryOnOld(upgraded *result) {
 	for i := x.script.Cut; i < len(x.script.Entries) && x.abandoned() == nil; i++ {
 		e := x.script.Entries[i]
 		hasFailed := old.failure.IsAtEntry() && old.failure.At == i
-		if e.IsConfiguration() || !hasFailed && (old.Replies[i].Value == nil || x.onlyRefusal(i, old, upgraded) == nil) {
+		if e.IsConfiguration() || !hasFailed && (old.Replies[i].Value == nil || x.oneSidedRefusal(i, old, upgraded) == nil) {
 			continue
 		}
 
@@ -170,7 +170,7 @@ func (x *exchange) tryOnOld(upgraded *result) {
 		case !upgraded.Replies[i].IsRejected:
 			kind := x.new.kindOf(e, upgraded.Replies[i])
 			us.update(func() { us.refusedByOld = ordered.Add(us.refusedByOld, kind) })
-		case !hasFailed && statesError(upgraded.Replies[i].Value):
+		case !hasFailed && isExplicitError(upgraded.Replies[i].Value):
 			m := x.outcomeAt(i, old, upgraded)
 			m.rule = newIsStricter
 			x.add(m)

@@ -103,7 +103,7 @@ var (
 	newStateDiffers = &upgradeRule{check: accept.NewState, stage: atUpgrade, onlyWarns: true, sides: snapshotSides,
 		headline: "state that only the new version has differs after an old snapshot",
 		advice:   "Nodes differ there, by the index of their last old snapshot. No command or reader may rely on it."}
-	stampDiffers = &upgradeRule{check: accept.NewState, stage: atUpgrade, onlyWarns: true, sides: snapshotSides,
+	emptyStateDiffers = &upgradeRule{check: accept.NewState, stage: atUpgrade, onlyWarns: true, sides: snapshotSides,
 		headline: "a value that no entry has written differs after an old snapshot",
 		advice:   "That is harmless for the number of a format, but not for a changed default."}
 	encodingDiffers = &upgradeRule{check: accept.NewState, stage: atUpgrade, onlyWarns: true, sides: snapshotSides,

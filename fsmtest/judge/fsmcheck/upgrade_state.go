@@ -11,21 +11,21 @@ import (
 )
 
 // compareStates judges the machines at the upgrade.
-func (x *exchange) compareStates(s *states) {
-	forward := x.compare(x.new, upgradeRole, s.fromOld, s.fromNew)
-	backward, roundTrip := x.seenByOld(rollbackRole, s.own, s.back), x.seenByOld(roundTripRole, s.own, s.roundTrip)
+func (x *upgradeTrial) compareStates(s *upgradeStates) {
+	forward := x.compare(x.new, upgradeRole, s.newFromOld, s.newFromNew)
+	backward, roundTrip := x.seenByOld(rollbackRole, s.oldFromOld, s.oldFromNew), x.seenByOld(roundTripRole, s.oldFromOld, s.roundTrip)
 	if len(forward) > 0 {
-		x.classify(s, forward, oldView{all: slices.Concat(backward, roundTrip),
+		x.classifyDifferences(s, forward, oldView{all: slices.Concat(backward, roundTrip),
 			isLossless: len(withoutProvisional(roundTrip)) == 0})
 	}
 	x.findLostValues(s)
 	x.compareUnread(s)
 
-	if s.own.state == nil {
+	if s.oldFromOld.state == nil {
 		x.ledger.caveat("the old version cannot restore some of its own snapshots, so those had no rollback")
 		return
 	}
-	x.checkRollback(x.oldLog(), s.back, s.roundTrip)
+	x.checkRollback(x.oldLog(), s.oldFromNew, s.roundTrip)
 
 	// That the old version sees a change of Apply is no defect of the rollback.
 	backward = slices.DeleteFunc(backward, func(d image.Difference) bool { return overlapsAny(d, forward) })
@@ -41,11 +41,11 @@ type oldView struct {
 	isLossless bool
 }
 
-// classify adds the differences between the new version's machines. The old version decides which are in old data.
-func (x *exchange) classify(s *states, forward []image.Difference, seen oldView) {
-	isBlind := s.own.state == nil || s.back.state == nil
+// classifyDifferences adds the differences between the new version's machines. The old version decides which are in old data.
+func (x *upgradeTrial) classifyDifferences(s *upgradeStates, forward []image.Difference, seen oldView) {
+	isBlind := s.oldFromOld.state == nil || s.oldFromNew.state == nil
 	restoresAll := !isBlind && s.roundTrip.state != nil && seen.isLossless
-	restored := keptPaths(s.own, s.fromOld)
+	restored := keptPaths(s.oldFromOld, s.newFromOld)
 
 	// Fields may have other names now. So a difference without a counterpart may be that of any field.
 	unmatched := slices.IndexFunc(seen.all, func(d image.Difference) bool {
@@ -56,8 +56,8 @@ func (x *exchange) classify(s *states, forward []image.Difference, seen oldView)
 		hasLoss := x.isMigratedWithLoss(s, d)
 		isOldData := hasLoss || overlapsAny(d, seen.all)
 		switch {
-		case x.new.isStamp(d):
-			x.add(x.differenceOf(stampDiffers, d))
+		case x.new.differsWhenEmpty(d):
+			x.add(x.differenceOf(emptyStateDiffers, d))
 		case !hasLoss && x.isReencoded(d):
 			x.add(x.differenceOf(encodingDiffers, d))
 		case isOldData || isBlind || unmatched >= 0:
@@ -69,25 +69,25 @@ func (x *exchange) classify(s *states, forward []image.Difference, seen oldView)
 
 			// If Restore has lost nothing, Apply has changed. That is a changed outcome, though no reply shows it.
 			isOutcome := restoresAll || restored[d.Path] || d.After == nil
-			x.add(m.unusualIf(isOutcome && x.hasUntested(x.script)))
+			x.add(m.unusualIf(isOutcome && x.hasUntestedEntry(x.script)))
 			s.hasDiverged = s.hasDiverged || !d.Provisional
 		default:
 			x.add(x.differenceOf(newStateDiffers, d))
-			s.newKinds = ordered.Add(s.newKinds, d.Kind)
+			s.newStatePatterns = ordered.Add(s.newStatePatterns, d.Kind)
 		}
 	}
 }
 
 // seenByOld returns the differences between two machines of the old version that are in its own data.
-func (x *exchange) seenByOld(role string, own, other *restoration) []image.Difference {
+func (x *upgradeTrial) seenByOld(role string, own, other *restoredMachine) []image.Difference {
 	ownTexts := sync.OnceValue(func() string { return strings.Join(textsOf(own.raw), "\n") })
 	return slices.DeleteFunc(x.compare(x.old, role, own, other), func(d image.Difference) bool {
-		return x.old.isStamp(d) || x.isReencoded(d) || isUnknownName(d, ownTexts)
+		return x.old.differsWhenEmpty(d) || x.isReencoded(d) || isUnknownName(d, ownTexts)
 	})
 }
 
 // acceptsLoss reports whether the owner has accepted that a field of the old version is gone.
-func (x *exchange) acceptsLoss(d image.Difference) bool {
+func (x *upgradeTrial) acceptsLoss(d image.Difference) bool {
 	return slices.ContainsFunc([]accept.Check{accept.LostData, accept.LostValue}, func(c accept.Check) bool {
 		return x.options.Accepted.Accepts(NameOf(c, d)) || AcceptsDeclared(x.options.Accepted, c, d)
 	})
@@ -99,7 +99,7 @@ func overlapsAny(d image.Difference, others []image.Difference) bool {
 }
 
 // checkRollback adds the first failure of the old version to restore a snapshot that the new one has taken after s.
-func (x *exchange) checkRollback(s script, restored ...*restoration) {
+func (x *upgradeTrial) checkRollback(s script, restored ...*restoredMachine) {
 	for _, r := range restored {
 		if r.state == nil && r.failure != nil && !x.has(rollbackFails) {
 			m := x.failureOf(x.old, rollbackFails, r.failure)

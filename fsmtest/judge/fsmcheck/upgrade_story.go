@@ -11,11 +11,11 @@ import (
 )
 
 // describe tells mismatches with one cause to the user.
-func (p *pair) describe(all []*mismatch) *Violation {
+func (p *versionPair) describe(all []*mismatch) *Violation {
 	m := all[0]
 	v := &Violation{Problem: fsmlog.Upgrades, Key: m.key().String(), Headline: headlineOf(all), Steps: p.steps(m),
-		Advice: m.advice(), Log: p.savedLog(m), IsUpgradeDifference: m.isDifference}
-	v.IsCrash = m.call != nil && !m.call.HasReturned()
+		Advice: m.advice(), Log: p.savedLog(m), IsUpgradeDifference: m.isUpgradeDifference}
+	v.IsCrash = m.failedCall != nil && !m.failedCall.HasReturned()
 	if m.rule.stage == inRollback {
 		v.Problem = fsmlog.Rollbacks
 	}
@@ -23,8 +23,8 @@ func (p *pair) describe(all []*mismatch) *Violation {
 	// Each field gets a line before any gets its second.
 	var subjects, further []string
 	for _, one := range all {
-		v.Findings = ordered.Add(v.Findings, offered(one.name(), &p.old.survey, one.difference))
-		v.areas = ordered.Add(v.areas, one.cause, cmp.Or(one.alias, one.cause))
+		v.Findings = ordered.Add(v.Findings, markIfHidesDatabase(one.acceptName(), &p.old.survey, one.difference))
+		v.causes = ordered.Add(v.causes, one.cause, cmp.Or(one.alias, one.cause))
 		if !slices.Contains(subjects, one.subject) {
 			subjects = append(subjects, one.subject)
 			v.Differences = append(v.Differences, one.lines...)
@@ -44,17 +44,17 @@ func (m *mismatch) advice() []string {
 		advice = []string{metadata.UnsetAdvice(m.unsetField)}
 	} else if m.isUnusual {
 		advice = []string{unusualAdvice}
-	} else if m.hint != "" && !m.exchange.has(dataIsLost) {
+	} else if m.hint != "" && !m.trial.has(dataIsLost) {
 		advice = append(advice, m.hint)
 	}
-	if x := m.exchange; x.start != nil && x.start.snapshot != nil && (x.start.skipsRestore || x.new.skipsRestore()) {
+	if x := m.trial; x.start != nil && x.start.snapshot != nil && (x.start.skipsRestore || x.new.skipsRestore()) {
 		advice = append(advice, lineAdvice(x.new.program.SkipsRestoreOnStart, setsSkipOption, x.start.isDoubtful)...)
 	}
-	advice = append(advice, m.exchange.denials.advice(m.call)...)
+	advice = append(advice, m.trial.denials.advice(m.failedCall)...)
 
 	switch {
 	case m.isViolation():
-	case m.isDifference:
+	case m.isUpgradeDifference:
 		advice = append(advice, "--fail-on upgrade-differences makes this a violation.")
 	case m.rule.stage == inRollback && !m.difference.Provisional && m.unsetField == "":
 		advice = append(advice, "--fail-on rollback makes this a violation.")
@@ -63,11 +63,11 @@ func (m *mismatch) advice() []string {
 }
 
 // savedLog returns the log that repeats m.
-func (p *pair) savedLog(m *mismatch) fsmlog.Log {
+func (p *versionPair) savedLog(m *mismatch) fsmlog.Log {
 	log := fsmlog.FromScript(m.script, p.old.job.clock)
 	log.Name = p.old.job.name
 	log.Places = &fsmlog.Places{Snapshot: m.script.Cut, Persist: m.script.Cut}
-	if start := m.exchange.start; start != nil {
+	if start := m.trial.start; start != nil {
 		log.Places.Lagging = m.script.Lag
 		log.Fault = start.kill
 	}
@@ -81,15 +81,15 @@ func (p *pair) savedLog(m *mismatch) fsmlog.Log {
 }
 
 // isGenerated reports whether no test has the entry at a position. Only the old version's count before the upgrade.
-func (p *pair) isGenerated(s script, at int) bool {
+func (p *versionPair) isGenerated(s script, at int) bool {
 	e := s.Entries[at]
 	return p.inputs.IsGenerated(e) && (at < s.Cut || p.search.newer.inputs.IsGenerated(e))
 }
 
 func headlineOf(all []*mismatch) string {
 	m := all[0]
-	if m.failure != "" {
-		return m.rule.headline + ": " + m.failure
+	if m.failureText != "" {
+		return m.rule.headline + ": " + m.failureText
 	}
 
 	var subjects []string
@@ -101,7 +101,7 @@ func headlineOf(all []*mismatch) string {
 }
 
 // steps tells the script of a mismatch.
-func (p *pair) steps(m *mismatch) []session.Step {
+func (p *versionPair) steps(m *mismatch) []session.Step {
 	s := m.script
 	story := session.Story{Log: s.Entries, Command: func(at int) string {
 		if at < s.Cut {
@@ -109,13 +109,13 @@ func (p *pair) steps(m *mismatch) []session.Step {
 		}
 		return p.new.commandText(s.Entries[at], nil)
 	}}
-	if start := m.exchange.start; start != nil {
+	if start := m.trial.start; start != nil {
 		start.print(&story, s)
 		return story.Steps
 	}
 
 	story.Print(s.Apply(0, s.Cut)...)
-	if m.rule.stage == inOldLog || m.exchange.hasOnlyLog {
+	if m.rule.stage == inOldLog || m.trial.hasOnlyLog {
 		story.Add("the new version replays these entries of the old one")
 	} else {
 		story.Add("Snapshot() in the old version, and Restore(…) in the new one")

@@ -13,11 +13,11 @@ import (
 func (us *upgradeSearch) result() *Result {
 	// A warning may have come before the violation that has the same cause.
 	l := us.ledger
-	warnings := slices.DeleteFunc(l.warnings, func(w *Violation) bool { return l.violationOf(w.areas[0]) != nil })
+	warnings := slices.DeleteFunc(l.warnings, func(w *Violation) bool { return l.violationOf(w.causes[0]) != nil })
 
-	return &Result{Machine: us.newer.observed.facts.Type, Properties: us.newer.observed.properties(),
+	return &Result{Machine: us.newer.observed.machine.Type, Properties: us.newer.observed.properties(),
 		Violations: l.violations, Warnings: warnings,
-		Undecided: slices.Concat(l.reasons, us.newer.ledger.reasons, us.pendingWrites(), us.vacuity()),
+		Undecided: slices.Concat(l.undecidedReasons, us.newer.ledger.undecidedReasons, us.pendingWrites(), us.whyVacuous()),
 		Caveats:   us.allCaveats(), Notes: us.notes(),
 		Kinds: us.tally.kinds, Stats: us.stats(), HasOnlyOldLogs: us.hasOnlyLogs()}
 }
@@ -43,11 +43,11 @@ func (us *upgradeSearch) notes() (notes []string) {
 	return append(notes, us.paceNotes()...)
 }
 
-// vacuity returns the reasons for which a pass would say too little.
-func (us *upgradeSearch) vacuity() []string {
+// whyVacuous returns the reasons for which a pass would say too little.
+func (us *upgradeSearch) whyVacuous() []string {
 	reason := ""
 	switch stats := us.tally.stats; {
-	case len(us.ledger.violations) > 0, len(us.ledger.reasons) > 0 && stats.Judged == 0:
+	case len(us.ledger.violations) > 0, len(us.ledger.undecidedReasons) > 0 && stats.Judged == 0:
 		return nil
 	case stats.Given == 0 && (us.options.isReplay || !us.program.CanGenerate()):
 		reason = "the old version has no entries: its tests apply none, and the format of its commands is unknown. " +
@@ -63,11 +63,11 @@ func (us *upgradeSearch) vacuity() []string {
 			", and no old snapshot shows whether they mean the same"
 	case us.hasOnlyLogs() && us.failOnRollback:
 		reason = "the old version writes no snapshots, so --fail-on rollback judged nothing"
-	case us.failOnDifferences && us.disks.judged == 0 && us.disks.obstacle != "":
-		reason = "no start on the old version's disk could be judged: " + us.disks.obstacle
+	case us.failOnDifferences && us.disks.judged == 0 && us.disks.whyUnjudged != "":
+		reason = "no start on the old version's disk could be judged: " + us.disks.whyUnjudged
 	case us.options.isReplay: // a saved log may change nothing once its defect is fixed or accepted
 		return nil
-	case len(us.valid) == 0:
+	case len(us.validCommands) == 0:
 		reason = "no entry succeeded on the old version"
 	case stats.Succeeded == 0:
 		reason = "no entry succeeded on both versions"
@@ -97,9 +97,9 @@ func (us *upgradeSearch) allCaveats() []string {
 	add(us.hasOnlyLogs(), "the old version writes no snapshots, so no rollback was tried")
 	add(len(us.observed.survey.Pending) > 0,
 		"the old version's database was not read while writes were pending in a "+listOf(us.observed.survey.Pending))
-	add(us.dropped != nil, "dropped by a directive: "+listOf(us.dropped))
-	add(us.noisy != nil,
-		"not always compared between the versions, since one differs from itself there: "+listOf(us.noisy))
+	add(us.droppedFields != nil, "dropped by a directive: "+listOf(us.droppedFields))
+	add(us.noisyAreas != nil,
+		"not always compared between the versions, since one differs from itself there: "+listOf(us.noisyAreas))
 	caveats = append(caveats, us.diskCaveats()...)
 	if why := cmp.Or(us.program.Uncontrolled, us.newer.program.Uncontrolled); why != "" {
 		caveats = append(caveats, "the versions had different clocks and random numbers: "+why)

@@ -31,23 +31,23 @@ func (s *search) result() *Result {
 	caveats := slices.Concat(s.observed.stateCaveats(l), s.searchCaveats())
 
 	// Beside rows alone, the owner must learn what would leave the search undecided once those are accepted.
-	undecided := l.reasons
+	undecided := l.undecidedReasons
 	if len(l.violations) == 0 {
-		undecided = slices.Concat(undecided, s.observed.pendingWrites(), s.vacuity())
+		undecided = slices.Concat(undecided, s.observed.pendingWrites(), s.whyVacuous())
 	}
-	l.violations = append(l.violations, l.table.rows(l.reports)...)
+	l.violations = append(l.violations, l.fieldTable.rows(l.reports)...)
 
-	return &Result{Machine: s.observed.facts.Type, Properties: s.observed.properties(),
+	return &Result{Machine: s.observed.machine.Type, Properties: s.observed.properties(),
 		Violations: l.violations, Warnings: l.warnings,
 		Undecided: undecided, Caveats: caveats, MinorCaveats: l.minorCaveats,
-		Kinds: s.tally.kinds, Reached: s.tally.reached, NotGenerated: s.generated.whyNone(), Stats: s.stats()}
+		Kinds: s.tally.kinds, Reached: s.tally.reached, NotGenerated: s.generated.whyNotGenerated(), Stats: s.stats()}
 }
 
-// vacuity returns the reasons for which a pass would say too little.
-func (s *search) vacuity() (reasons []string) {
+// whyVacuous returns the reasons for which a pass would say too little.
+func (s *search) whyVacuous() (reasons []string) {
 	t, o, stats := s.tally, s.options, s.tally.stats
 	switch {
-	case s.observed.facts.Type == "":
+	case s.observed.machine.Type == "":
 		return nil
 	case stats.Given == 0 && (o.isReplay || !s.program.CanGenerate()):
 		return []string{"there are no entries to apply"}
@@ -76,7 +76,7 @@ func (s *search) vacuity() (reasons []string) {
 			len(t.kinds)))
 	case !t.changed.Load():
 		reasons = append(reasons, "the entries changed neither memory nor a database that can be read, nor a snapshot")
-	case t.isMonotonous():
+	case t.repeatsOneEntry():
 		reasons = append(reasons, "all logs repeat one entry, which changes the state only once: "+
 			"apply the other kinds of command in a test")
 	}
@@ -96,7 +96,7 @@ func (s *search) searchCaveats() []string {
 	caveats = append(caveats, s.caveatsOf(schedule.Given, schedule.Mixed, schedule.Grown)...)
 
 	if len(s.program.Kinds) == 0 {
-		caveats = append(caveats, s.ledger.minor("the kinds of command could not be counted"))
+		caveats = append(caveats, s.ledger.markMinor("the kinds of command could not be counted"))
 	}
 	return slices.Concat(caveats, s.observed.restartCaveats(s.program), s.caveatsOf(schedule.Generated, schedule.Faults))
 }
