@@ -1,6 +1,7 @@
 package policy
 
-// Subjects of the drill, which replays the data of real nodes.
+// Subjects of "cluster drill raft", which restores the snapshots of real nodes and replays their logs. The value of
+// each constant is its definition.
 const (
 	DrillFailure    Subject = "a call that has failed on a node's data"
 	DrillReplays    Subject = "a difference between two replays of a node's log"
@@ -8,7 +9,7 @@ const (
 	DrillBytes      Subject = "snapshots with other bytes, whose states agree"
 )
 
-// Facts of the drill.
+// Facts about an observation of the drill.
 const (
 	Accepted       Fact = "a directive accepts it"
 	AtLimit        Fact = "the call has hung or has run out of memory"
@@ -33,14 +34,14 @@ var drillFailure = []rule{
 	{when: facts{AssertsOwnStore}, unless: facts{WorksOtherwise}, then: Undecided},
 	{unless: facts{Accepted}, then: Violation},
 	{when: facts{InProperty}, then: None},
-	{then: Undecided}, // the rest of the log is unjudged
+	{then: Undecided}, // the failure is accepted, but has kept the rest of the log from being judged
 }
 
 var drillReplays = []rule{
 	{when: facts{Accepted}, then: None},
 	{when: facts{OnlyTimes, StatesAgree}, then: Warning}, // raft returns only the leader's reply
 	{when: facts{NoSnapshots, Provisional}, then: Warning},
-	{when: facts{NoSnapshots, Scalar}, then: Warning}, // nothing tells state from statistics
+	{when: facts{NoSnapshots, Scalar}, then: Warning}, // the number may only be a statistic
 	{then: Violation},
 }
 

@@ -1,5 +1,9 @@
 package policy
 
+// The value of each constant is its definition. In those texts, "it" is whatever the comment of the block names.
+// A check runs one log twice, and compares the runs. "The cut" is the position in the log at which the check takes its
+// snapshot. "Your server" is the user's program around the raft.FSM, which the judge reads but never runs.
+
 // Subject is the kind of an observation. It selects a section of the table.
 type Subject string
 
@@ -9,16 +13,18 @@ const (
 	Output       Subject = "a difference in a reply or in the last snapshot"
 	LiveSnapshot Subject = "a snapshot with later entries, which did no harm when they were applied again"
 	Failure      Subject = "a call that has failed"
-	// For NoResponse, Undecided abandons the log.
+	// For NoResponse, Undecided means that the log is abandoned: the machine may not be to blame.
 	NoResponse     Subject = "a call that has crashed or hung"
 	PropertyWrites Subject = "a property that fails only after earlier calls of properties"
-	Ceiling        Subject = "the worst that a check can find"
-	Unconfirmed    Subject = "a finding that has not recurred"
-	Denied         Subject = "a finding that a denial of the sandbox may have caused"
-	// For DeniedInInit, Undecided makes it Denied.
+	// Ceiling caps the severity of all findings of a check.
+	Ceiling     Subject = "the worst that a check can find"
+	Unconfirmed Subject = "a finding that has not recurred"
+	Denied      Subject = "a finding that a denial of the sandbox may have caused"
+	// For DeniedInInit, Undecided means that the denial may be the cause. The failure is then classified as Denied.
 	DeniedInInit Subject = "a failure after a denial in package initialization or TestMain alone"
-	Fault        Subject = "the worst that a finding after a kill or a failing write can be"
-	Upgrade      Subject = "a mismatch between two versions"
+	// Fault caps the severity of a finding that needs an injected fault.
+	Fault   Subject = "the worst that a finding after a kill or a failing write can be"
+	Upgrade Subject = "a mismatch between two versions"
 )
 
 // Fact is a statement about an observation.
@@ -26,21 +32,26 @@ type Fact string
 
 // Facts about the search and the user's source.
 const (
-	AfterModule         Fact = "the machine has been searched as a module"
-	FailOnPanics        Fact = "--fail-on traps is set"
-	FailOnRollback      Fact = "--fail-on rollback is set"
-	FailOnDifferences   Fact = "--fail-on upgrade-differences is set"
-	PersistMayLock      Fact = "Persist may take a lock"
-	CallsBarrier        Fact = "your server calls Raft.Barrier"
-	CallsRestore        Fact = "your server calls Raft.Restore"
+	// AfterModule marks a native run, which follows the search of the machine as WebAssembly.
+	AfterModule       Fact = "the machine has been searched as a module"
+	FailOnPanics      Fact = "--fail-on traps is set"
+	FailOnRollback    Fact = "--fail-on rollback is set"
+	FailOnDifferences Fact = "--fail-on upgrade-differences is set"
+	PersistMayLock    Fact = "Persist may take a lock"
+	CallsBarrier      Fact = "your server calls Raft.Barrier"
+	CallsRestore      Fact = "your server calls Raft.Restore"
+	// DoubtfulStart holds for a finding that appears with only one value of NoSnapshotRestoreOnStart, if the source
+	// does not show that the server uses that value.
 	DoubtfulStart       Fact = "it needs a start, with or without Restore, that the server may never make"
 	TakesConfigurations Fact = "the machine has ApplyBatch or StoreConfiguration"
 )
 
-// Facts that a check declares about itself.
+// Facts about a check, which declares them in check.Check.Traits.
 const (
-	Advisory         Fact = "a correct machine may fail the check"
-	IgnoresMemory    Fact = "memory is expected to differ"
+	Advisory      Fact = "a correct machine may fail the check"
+	IgnoresMemory Fact = "memory is expected to differ"
+	// MemoryWarns limits a difference in memory to a warning. For example, a machine may keep the last error of
+	// Persist.
 	MemoryWarns      Fact = "the machine may note in memory what has happened"
 	OnlySavedCounts  Fact = "fields that no snapshot holds may differ"
 	TestsRestore     Fact = "the check tests what Restore or a restart brings back"
@@ -58,17 +69,21 @@ const (
 
 // Facts about a difference.
 const (
-	AtCut           Fact = "it shows at the place of the snapshot"
-	InBytes         Fact = "it shows only in the bytes of the last snapshot"
-	InDatabase      Fact = "it lies in a database other than BuntDB"
-	Provisional     Fact = "that database is goleveldb, whose rows fail only if a reply or a snapshot shows them"
+	AtCut       Fact = "it shows at the place of the snapshot"
+	InBytes     Fact = "it shows only in the bytes of the last snapshot"
+	InDatabase  Fact = "it lies in a database other than BuntDB"
+	Provisional Fact = "that database is goleveldb, whose rows fail only if a reply or a snapshot shows them"
+	// InBuntDB is separate from InDatabase because machines also use BuntDB like a map, for caches. A difference there
+	// is excused wherever the same difference in memory would be.
 	InBuntDB        Fact = "it lies in BuntDB, whose rows have the excuses of memory"
 	Scalar          Fact = "it is a number, a flag or a time outside of any collection"
 	Grew            Fact = "it is such a number, and greater in the second run"
 	SameInstant     Fact = "both values are the same instant"
 	HeldBySnapshots Fact = "snapshots hold the value"
 	DiffersWhenNew  Fact = "the two runs differ there before any entry"
-	LaterPosition   Fact = "the second value follows the index, the term or the time of an entry after the cut"
+	// LaterPosition holds for a value such as the last applied index, which a machine may keep when it restores a
+	// backup.
+	LaterPosition Fact = "the second value follows the index, the term or the time of an entry after the cut"
 )
 
 // Facts about a failure.
@@ -97,14 +112,18 @@ const (
 	UnsetField            Fact = "a field is nil only because the machine's creation was guessed"
 	DroppedCloseError     Fact = "Persist has dropped the error of Close"
 	AssertsOwnStore       Fact = "the method asks its sink or reader for a type that the judge's lacks"
-	WorksOtherwise        Fact = "with fewer entries or in a simpler run, Apply, a snapshot and Restore succeed"
-	PermissionError       Fact = "the error wraps that of a denial"
-	NilDereference        Fact = "the panic is at a nil pointer"
-	AllowedByRaft         Fact = "the run has ended at an outcome that raft allows"
-	OnlyOtherSeedFails    Fact = "a process with the usual seeds restores the snapshot of another such process"
+	// WorksOtherwise shows that a failure depends on the data, and so is not caused by the test's setup alone.
+	WorksOtherwise  Fact = "with fewer entries or in a simpler run, Apply, a snapshot and Restore succeed"
+	PermissionError Fact = "the error wraps that of a denial"
+	NilDereference  Fact = "the panic is at a nil pointer"
+	AllowedByRaft   Fact = "the run has ended at an outcome that raft allows"
+	// OnlyOtherSeedFails holds if Restore fails only on the snapshot of a process whose packages were initialized with
+	// other random numbers.
+	OnlyOtherSeedFails Fact = "a process with the usual seeds restores the snapshot of another such process"
 )
 
-// Facts about the writes of properties.
+// Facts about the writes of properties. "They" are the earlier calls of properties, without which the failing property
+// holds. An image is the copy of a machine's state that the judge compares.
 const (
 	WritesAreDiscarded  Fact = "the machine is created as a module, which undoes the writes of properties"
 	FailsOnlyAfterEntry Fact = "only an entry, and not a second call, makes the property fail"

@@ -11,46 +11,56 @@ import (
 type Severity int
 
 const (
+	// None ignores the observation.
 	None Severity = iota
+	// Warning reports the observation, and does not change the verdict.
 	Warning
 	// Undecided forbids a pass, without accusing the machine.
 	Undecided
-	// Deferred ends neither the check nor the search. It becomes a row in the table of fields, which fails too.
+	// Deferred leaves the decision to the user. It is the severity of a field difference: a field that differs in
+	// memory, with no known consequence. The check and the search go on, and the search then fails with a table of such
+	// fields.
 	Deferred
+	// Violation fails the search.
 	Violation
 )
 
-// JudgeAsFailure is the result for an observation that goes on to be judged as a Failure.
+// JudgeAsFailure is the result for a NoResponse or DeniedInInit observation that is blamed on the machine. The caller
+// then classifies the observation again, as a Failure.
 const JudgeAsFailure = Violation
 
 func (s Severity) String() string {
 	return [...]string{"nothing", "warning", "undecided", "deferred", "violation"}[s]
 }
 
-// Facts has the facts that are known. One that it lacks is false, unless Observation.Evidence has it.
+// Facts is a set of facts. A missing fact is false, unless Observation.Evidence establishes it.
 type Facts map[Fact]bool
 
-// Observation is something that a judge has seen.
+// Observation is something that a judge has seen, such as a panic or a differing field, described only by facts.
 type Observation struct {
 	Subject Subject
 	Facts   Facts
-	// Evidence establishes the facts that cost further runs. Each function is called at most once, and only if the
-	// terms before its fact in a row hold.
+	// Evidence has a function for each fact that costs further runs of the machine. Classify calls each function at
+	// most once, and only if the earlier terms of a rule with that fact hold.
 	Evidence map[Fact]func() bool
 }
 
-// rule is a row of the table. It matches if all facts in when hold, and none in unless.
+// rule is an entry of the policy table.
 type rule struct {
-	when, unless facts
-	then         Severity
+	// when lists the facts that must all hold for the rule to match.
+	when facts
+	// unless lists the facts of which none may hold.
+	unless facts
+	// then is the severity of an observation that matches.
+	then Severity
 }
 
 type facts []Fact
 
-// Classify returns the severity of the first row that matches.
+// Classify returns the severity of the first rule for o.Subject that matches o.
 func Classify(o Observation) Severity { return firstMatch(table[o.Subject], o) }
 
-func firstMatch(rows []rule, o Observation) Severity {
+func firstMatch(rules []rule, o Observation) Severity {
 	established := Facts{}
 	holds := func(f Fact) bool {
 		if _, isKnown := established[f]; !isKnown && o.Evidence[f] != nil {
@@ -60,7 +70,7 @@ func firstMatch(rows []rule, o Observation) Severity {
 	}
 	fails := func(f Fact) bool { return !holds(f) }
 
-	for _, r := range rows {
+	for _, r := range rules {
 		if !slices.ContainsFunc(r.when, fails) && !slices.ContainsFunc(r.unless, holds) {
 			return r.then
 		}
@@ -68,8 +78,9 @@ func firstMatch(rows []rule, o Observation) Severity {
 	panic(fmt.Sprintf("policy: no rule for %q with %v", o.Subject, o.Facts))
 }
 
-// Causes returns the other checks whose defect in a field also makes that field differ in c. A directive for one of
-// them covers the finding of c.
+// Causes returns the other checks whose defect in a field also makes that field differ in the check c. For example, a
+// field that depends on the clock also differs in a new process. A //lockstep:accept directive for one of the returned
+// checks covers the finding of c too.
 func Causes(c accept.Check) []accept.Check {
 	causes := []accept.Check{accept.Repetition, accept.LateWrite}
 	switch c {

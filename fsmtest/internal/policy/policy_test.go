@@ -201,23 +201,23 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// A row without an example is untested, or hidden by earlier ones.
+// A rule without an example is untested, or hidden by earlier ones.
 func TestEachRowDecidesAnExample(t *testing.T) {
 	for subject, all := range examples {
-		rows := table[subject]
-		for i := range len(rows) - 1 {
-			others := slices.Delete(slices.Clone(rows), i, i+1)
-			needsRow := func(e example) bool { return firstMatch(others, observation(subject, e.facts)) != e.want }
-			if !slices.ContainsFunc(all, needsRow) {
-				t.Errorf("%s: no example needs %+v", subject, rows[i])
+		rules := table[subject]
+		for i := range len(rules) - 1 {
+			others := slices.Delete(slices.Clone(rules), i, i+1)
+			needsRule := func(e example) bool { return firstMatch(others, observation(subject, e.facts)) != e.want }
+			if !slices.ContainsFunc(all, needsRule) {
+				t.Errorf("%s: no example needs %+v", subject, rules[i])
 			}
 		}
 	}
 }
 
 func TestEachSubjectEndsWithADefault(t *testing.T) {
-	for subject, rows := range table {
-		if last := rows[len(rows)-1]; last.when != nil || last.unless != nil {
+	for subject, rules := range table {
+		if last := rules[len(rules)-1]; last.when != nil || last.unless != nil {
 			t.Errorf("%s ends with %+v", subject, last)
 		}
 	}

@@ -12,7 +12,7 @@ const (
 
 var race = []rule{
 	{when: facts{FailOnRaces}, then: Violation},
-	{when: facts{AccessInTestFile}, then: Warning}, // a stand-in may lack the lock of the real thing
+	{when: facts{AccessInTestFile}, then: Warning}, // a test's fake may lack the lock that the real code has
 	{when: facts{RaftOverlaps}, then: Violation},
 	{then: Warning}, // a getter's callers are unknown, and may hold a lock
 }

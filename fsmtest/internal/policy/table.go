@@ -1,15 +1,18 @@
 package policy
 
-// table has the rows for each subject. The first that matches decides. A costly fact stands last in its row.
+// table has the rules for each subject, of which the first that matches decides. fact.go defines the subjects and the
+// facts. A fact that costs further runs stands last in its list, so that it is established only if it can decide.
 var table = map[Subject][]rule{
 	Memory: {
-		// A machine may note a fault, even in its database. It may also repeat a failed write as late as in Close.
+		// A machine may record that it has met a fault, even in its database. It may also retry a failed write as late
+		// as in Close, so a missing write counts only after a clean restart.
 		{when: facts{AfterFault}, unless: facts{InDatabase, Provisional, InBuntDB}, then: None},
 		{when: facts{AfterKill}, then: Warning},
 		{when: facts{AfterFailedWrite, RestartsLater}, then: Violation},
 		{when: facts{AfterFailedWrite}, then: None},
 
-		// Indexes go on rising after a backup, so a machine may keep its last. A row or a text may hold stale data too.
+		// Indexes go on rising after Raft.Restore, so a machine may keep its last applied index. A database row or a
+		// string that depends on that index may hold stale data too, so it warns.
 		{when: facts{NeedsRaftRestore, Scalar, LaterPosition}, then: None},
 		{when: facts{NeedsRaftRestore, LaterPosition}, then: Warning},
 		{when: facts{VariesInit}, unless: facts{InDatabase}, then: None},
@@ -23,21 +26,22 @@ var table = map[Subject][]rule{
 		{when: facts{OnlySavedCounts}, then: Warning},
 		{when: facts{MemoryWarns}, unless: facts{InDatabase}, then: Warning},
 
-		// After a module's search, the judge only adds. The last snapshots show the fields that they hold, except where
-		// Restore itself loses a part of one.
+		// A native run only adds to the search of the module, so most differences in memory warn. A field that
+		// snapshots hold is judged by the last snapshots, as Output. The exception is a Restore that itself loses part
+		// of the field: the judge compares snapshots by restoring them, so it would lose that part of both.
 		{when: facts{AfterModule, TestsRestore, InDatabase}, then: Violation},
 		{when: facts{AfterModule, TestsRestore, InBuntDB, HeldBySnapshots}, then: Violation},
 		{when: facts{AfterModule, TestsRestore, HeldBySnapshots}, then: Deferred},
 		{when: facts{AfterModule}, then: Warning},
 
-		// Most differences in memory are caches and statistics, but most real losses show only there too. So the
-		// search goes on to look for a consequence, and without one the owner decides.
+		// Most differences in memory are caches and statistics, but most real losses of data show only there too. So
+		// the search goes on to look for a consequence in a reply or a snapshot. If it finds none, the user decides.
 		{when: facts{InDatabase}, then: Violation},
 		{when: facts{InBuntDB}, then: Violation},
 		{then: Deferred},
 	},
 
-	// A variable is state only if Restore brings it back. Any other may be a metric.
+	// A package variable is replicated state only if Restore brings it back. Any other variable may be a metric.
 	Variable: {
 		{when: facts{AfterFault}, then: None},
 		{when: facts{VariesInit}, then: None},
@@ -46,8 +50,8 @@ var table = map[Subject][]rule{
 		{when: facts{Provisional}, then: Warning},
 		{when: facts{IntoNew}, then: Undecided},
 
-		// A metric grows if Restore stores entries by the code that counts them. That errs towards an undecided search
-		// for a sum that Restore does not reset.
+		// A metric grows in Restore if that stores entries through the code that counts them. A sum that Restore fails
+		// to reset looks the same, so this defect leaves the search undecided instead of failing it.
 		{when: facts{IntoUsed, AtCut, Grew}, then: Undecided},
 		{when: facts{IntoUsed, AtCut, HeldBySnapshots}, then: Violation},
 		{when: facts{IntoUsed, AtCut}, then: Undecided},
@@ -55,10 +59,10 @@ var table = map[Subject][]rule{
 	},
 
 	Output: {
-		{when: facts{AfterKill, InBytes}, then: Warning}, // an archive of the folder may have a file that nothing reads
+		{when: facts{AfterKill, InBytes}, then: Warning}, // a snapshot that archives a folder may hold a leftover file
 		{when: facts{NeedsRaftRestore, Scalar, LaterPosition}, then: None},
 		{when: facts{NeedsRaftRestore, LaterPosition}, then: Warning},
-		{when: facts{VariesInit, DiffersWhenNew}, then: Warning}, // a copy of the database has that row too
+		{when: facts{VariesInit, DiffersWhenNew}, then: Warning}, // a copied database may hold the time of the start
 		{when: facts{VariesZone, SameInstant}, then: None},
 		{then: Violation},
 	},
@@ -66,7 +70,7 @@ var table = map[Subject][]rule{
 	LiveSnapshot: {
 		{when: facts{Provisional}, then: Warning},
 		{when: facts{PersistMayLock}, then: Warning},
-		{then: Violation}, // reading the entries' effects was a data race
+		{then: Violation}, // Persist has read the later entries' writes without a lock, which is a data race
 	},
 
 	Failure: {
@@ -87,11 +91,11 @@ var table = map[Subject][]rule{
 		{when: facts{PanicAtNewEntry, RuntimeError, Overtaken}, unless: facts{GuessedPayload}, then: Violation},
 		{when: facts{PanicAtNewEntry}, then: Warning},
 
-		// Generated entries may have broken a rule that the server keeps, and on which a loop or Snapshot relies.
+		// Generated entries may have broken an invariant that the server keeps, and on which a loop or Snapshot relies.
 		{when: facts{MayBeInvalid, Hung}, unless: facts{AfterDroppedSnapshots}, then: Warning},
 		{when: facts{MayBeInvalid, InSnapshotOrPersist}, unless: facts{Returned, Hung}, then: Warning},
 
-		// The server may always send other keys or types in a payload than were guessed.
+		// The generator has guessed the payload's type. The real server may only ever send other keys or types.
 		{when: facts{InSnapshotOrPersist, Returned, GuessedPayload}, then: Warning},
 		{when: facts{InRestore, Returned, GuessedPayload}, then: Warning},
 		{when: facts{InRestore, GuessedPayload}, unless: facts{FailOnPanics}, then: Warning},
@@ -102,7 +106,8 @@ var table = map[Subject][]rule{
 	},
 
 	NoResponse: {
-		// An entry out of its place may be invalid, but no snapshot is.
+		// A process may exit on purpose at an invalid entry. That excuses no exit at an entry that another machine has
+		// applied, and none during a snapshot or Restore.
 		{when: facts{Crashed, AtKnownEntry}, then: JudgeAsFailure},
 		{when: facts{Crashed, InSnapshotOrPersist}, then: JudgeAsFailure},
 		{when: facts{Crashed, InRestore}, then: JudgeAsFailure},
@@ -112,17 +117,19 @@ var table = map[Subject][]rule{
 
 		// A call may wait for the server, which does not run. So a hang counts only if its cause is in the machine.
 		{unless: facts{InRaftCall}, then: Undecided},
-		{when: facts{AfterGetters}, then: Undecided}, // one may have panicked under a lock
+		{when: facts{AfterGetters}, then: Undecided}, // a getter may have panicked while it held a lock
 		{when: facts{Deadlock}, then: JudgeAsFailure},
 		{when: facts{InRelease}, then: Undecided},
-		{when: facts{AfterDroppedSnapshots, OnChannel, DuringPersist}, then: Undecided}, // a Persist that fails may tell the server
+
+		// A Persist that fails may notify the server through a channel.
+		{when: facts{AfterDroppedSnapshots, OnChannel, DuringPersist}, then: Undecided},
 		{when: facts{AfterDroppedSnapshots, Blocked}, then: JudgeAsFailure},
 		{when: facts{MayBeInvalid}, unless: facts{OnChannel}, then: JudgeAsFailure},
 		{then: Undecided},
 	},
 
-	// Those calls have either corrupted the state, as by draining a heap, or remembered a value, as to check that a
-	// revision never falls. Only the latter has found a defect.
+	// The earlier calls have either corrupted the state, as by draining a heap, or remembered a value, as to check that
+	// a revision never falls. Only in the second case has the property found a defect.
 	PropertyWrites: {
 		{when: facts{WritesAreDiscarded}, then: None},
 		{unless: facts{FailsOnlyAfterEntry}, then: None},
@@ -140,8 +147,8 @@ var table = map[Subject][]rule{
 		{then: Violation},
 	},
 
-	// A goroutine of a correct server can cause a difference in memory, and the time of a file one in the bytes of a
-	// snapshot. Anything else may be a rare defect.
+	// In a correct machine, a goroutine can cause a passing difference in memory, and a file's timestamp can change the
+	// bytes of a snapshot. Any other finding that does not recur may be a rare defect.
 	Unconfirmed: {
 		{when: facts{IsViolation, ShowsInOutput}, then: Undecided},
 		{when: facts{IsViolation, Frequent}, then: Undecided},
@@ -150,7 +157,9 @@ var table = map[Subject][]rule{
 
 	Denied: {
 		{unless: facts{IsWarning}, then: Undecided},
-		{when: facts{IsFailure}, unless: facts{Advisory, DroppedCloseError}, then: Undecided}, // code was not reached
+
+		// Even a failure that only warns has kept the search from reaching some code.
+		{when: facts{IsFailure}, unless: facts{Advisory, DroppedCloseError}, then: Undecided},
 		{then: None},
 	},
 
@@ -158,19 +167,19 @@ var table = map[Subject][]rule{
 	DeniedInInit: {
 		{when: facts{PermissionError}, then: Undecided},
 		{when: facts{NilDereference}, then: Undecided}, // a client may never have been created
-		{when: facts{Crashed}, then: Undecided},        // no value tells why
-		{when: facts{OnChannel}, then: Undecided},      // its reader may never have started
+		{when: facts{Crashed}, then: Undecided},        // an exit leaves no error that shows its cause
+		{when: facts{OnChannel}, then: Undecided},      // the channel's reader may never have started
 		{when: facts{WorksOtherwise}, then: JudgeAsFailure},
 		{then: Undecided},
 	},
 
 	Fault: {
 		{when: facts{InTestFile}, then: None},
-		{when: facts{StoreFailsToOpen}, then: None}, // goleveldb does that
-		{when: facts{FailsWhenClean}, then: None},   // it belongs to another check
+		{when: facts{StoreFailsToOpen}, then: None}, // goleveldb does that, and the user cannot fix it
+		{when: facts{FailsWhenClean}, then: None},   // the checks of clean restarts report it
 		{when: facts{DiffersWhenClean}, then: None},
 		{when: facts{DeniedInRecovery}, then: None},
-		{when: facts{AfterKill, OpensStore}, then: Warning}, // Apply may open one for each tenant
+		{when: facts{AfterKill, OpensStore}, then: Warning}, // Apply may open a store for each tenant
 		{when: facts{NeedsCutInStore}, then: Warning},       // BuntDB then keeps a part of a transaction
 		{when: facts{Inconclusive}, then: Warning},
 		{when: facts{AfterKill, IsViolation, RestoreRepairs}, then: Warning}, // the server may decide at each start
@@ -189,7 +198,8 @@ var table = map[Subject][]rule{
 		{when: facts{UnusualEntry, NewCommand}, then: Warning}, // tests use the next free number as an invalid one
 		{when: facts{UnusualEntry}, unless: facts{FailOnDifferences}, then: Warning},
 
-		// Only a snapshot could show whether both values mean the same, unless the entries of tests leave equal ones.
+		// Only an old snapshot could show whether two different values mean the same. But if the entries of tests leave
+		// equal values, and only an unusual entry does not, then the representation has not changed.
 		{when: facts{UnusualEntry, ChangedEffect}, then: Violation},
 		{when: facts{ChangedEffect}, then: Undecided},
 		{when: facts{Advisory}, then: Warning},
