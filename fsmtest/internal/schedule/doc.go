@@ -2,11 +2,14 @@
 //
 //	Limits ─▶ Schedule ◀── Begin, End, AddSteps: what the jobs have used
 //	             │
-//	State ──▶ Next: whose turn it is        Progress ──▶ IsLate: whether a job must end
+//	State ──▶ Next: the source of the next job      Progress ──▶ IsPastDeadline: whether a job must end
 //
-// A search begins with given logs, so that a defect that they show is likely told with them. Then the sources take
-// turns. The given logs may use the whole budget, and walks get half of it in any case. After a module's search there
-// are no walks, and given logs and mixes alternate: only mixes have new terms.
+// A job is one unit of work, usually one log with its checks. A step is one judged entry, or one injected fault. A walk
+// applies generated entries without any check, to find the logs that are worth judging.
+//
+// A search begins with the given logs, so that a report shows the user's own entries if those reveal the defect. Then
+// the sources take turns. The given logs may use the whole budget, and walks get half of it in any case. A native run,
+// which follows the search of a module, has no walks. Its given logs and mixes alternate: only mixes have new terms.
 //
 // # Invariants
 //

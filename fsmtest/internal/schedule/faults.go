@@ -2,15 +2,19 @@ package schedule
 
 import "time"
 
-// Faults have a budget of their own, in which each kill or failing write is one step.
+// Injected faults, which are kills and failing writes, have a budget of their own. Each fault is one step of it.
 
 const (
-	// stepsPerFault gives faults about a quarter of a search with Limits.Steps. firstFaults come on top of that.
-	stepsPerFault, firstFaults = 8, 28
-	// replayedFaults limits the faults of a replay, besides the saved one and its neighbours.
+	// stepsPerFault is the number of judged entries that earn one fault in a search with Limits.Steps. That gives
+	// faults about a quarter of the search.
+	stepsPerFault = 8
+	// firstFaults is the number of faults that such a search gets in addition.
+	firstFaults = 28
+	// replayedFaults limits the faults of a replay, besides a saved fault and the faults near it.
 	replayedFaults = 56
 )
 
+// isTurnOfFaults reports whether the next job should inject faults. In a replay, faults follow the given logs.
 func (s *Schedule) isTurnOfFaults(now time.Time, st State) bool {
 	switch {
 	case !s.HasTimeForFaults(now):
@@ -32,8 +36,8 @@ func (s *Schedule) IsTurnOfOldDisk(now time.Time) bool {
 	return s.IsReplay || s.accounts[Faults].steps < firstFaults/2 || s.areFaultsBehind(now, 3)
 }
 
-// areFaultsBehind reports whether faults have had fewer steps than their share so far. Without a limit of steps, it
-// reports whether they have had less than one in so many parts of the time.
+// areFaultsBehind reports whether faults have had fewer steps than they have earned so far. Without a limit of steps,
+// it reports whether they have had less than 1/parts of the elapsed time.
 func (s *Schedule) areFaultsBehind(now time.Time, parts time.Duration) bool {
 	if s.Steps > 0 {
 		return s.accounts[Faults].steps < firstFaults+min(s.spentSteps(), s.Steps)/stepsPerFault

@@ -6,34 +6,43 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
 )
 
+// This file chooses the source of a search's next job. Given logs come from the user's tests, and mixes combine pieces
+// of them. Generated logs come from walks, which apply generated entries in search of new code. A variable named
+// "recorded" stands for given logs and mixes, which both consist of recorded commands.
+
 const (
-	// firstMixes is the number of mixes that have the share of the given logs, unless both take a third of the search.
+	// firstMixes is the number of mixes that have the same priority over generated logs as given logs have. That
+	// priority ends early once given logs and mixes together have used a third of the budget.
 	firstMixes = 24
-	// minGeneratedShare is the share of the budget that walks and their logs get, if need be on top of it.
+	// minGeneratedShare is the fraction of the budget that walks and their logs always get, if need be on top of the
+	// budget.
 	minGeneratedShare = 0.5
-	// mixShare is about the share of mixes in a search with walks.
+	// mixShare is about the fraction of the budget that mixes get in a search with walks.
 	mixShare = 0.1
-	// minLostToGiveUp is the number of lost logs from which on a search may be hopeless.
+	// minLostToGiveUp is the number of lost logs from which on a search ends if it has lost more logs than it has
+	// judged.
 	minLostToGiveUp = 12
 )
 
 // State is what Next needs to know of a search.
 type State struct {
 	Progress
-	// Ready has the sources that have a job.
+	// Ready is true for each source that may have a job.
 	Ready map[Source]bool
 	// AwaitsRecording is set if further given logs will come.
 	AwaitsRecording bool
-	// HasLikelyViolation is set if a walk has found a likely violation.
+	// HasLikelyViolation is set if a walk has found a log that likely fails the checks.
 	HasLikelyViolation bool
-	// HasUncheckedCode is set if walks have reached code that has not met every check.
+	// HasUncheckedCode is set if walks have reached code that has not yet run under every check.
 	HasUncheckedCode bool
-	// NeedsKinds is set if the search would be undecided for a lack of kinds, though walks have found more.
+	// NeedsKinds is set if too few kinds of command have succeeded in judged logs, and walks have found further kinds.
 	NeedsKinds bool
 }
 
 // Next returns the source of the next job, unless the search is over.
 func (s *Schedule) Next(now time.Time, st State) (source Source, ok bool) {
+	// recorded is the source of the next log that is not generated. A native run alternates between the two, since only
+	// mixes have new terms and gaps.
 	alternates := s.AfterModule && !s.IsReplay
 	recorded := Mixed
 	if st.Ready[Given] && (!alternates || s.JobsBegun(Given, Mixed)%2 == 0) {
@@ -53,6 +62,7 @@ func (s *Schedule) Next(now time.Time, st State) (source Source, ok bool) {
 		return Grown, true
 	}
 
+	// The sources of ordinary logs share the budget. Suspects come last, since they need none.
 	mayRun := func(source Source) bool { return st.Ready[source] && s.hasBudget(now, source, st) }
 	switch {
 	case mayRun(Generated) && (!mayRun(recorded) || s.isTurnOfWalks(now, recorded, st)):
@@ -81,7 +91,7 @@ func (s *Schedule) hasBudget(now time.Time, source Source, st State) bool {
 	return isProtected && s.spentSteps()-s.accounts[Generated].steps < s.Steps
 }
 
-// isTurnOfWalks reports whether a generated log precedes the next log of rival, which is Given or Mixed.
+// isTurnOfWalks reports whether a generated log should run before the next log of rival, which is Given or Mixed.
 func (s *Schedule) isTurnOfWalks(now time.Time, rival Source, st State) bool {
 	generated, mixed := s.shareOf(now, Generated), s.shareOf(now, Mixed)
 	recorded := s.shareOf(now, Given) + mixed
@@ -89,9 +99,9 @@ func (s *Schedule) isTurnOfWalks(now time.Time, rival Source, st State) bool {
 
 	switch {
 	case s.JobsBegun(Given, Mixed) < check.FirstLogs && (rival == Given || mixes == 0):
-		return false
+		return false // the search begins with the user's own entries
 	case rival == Given:
-		return generated < min(recorded/2, 1)
+		return generated < min(recorded/2, 1) // walks get half as much as recorded logs
 	case mixes > 0 && st.HasUncheckedCode && (s.Steps == 0 || generated < 2.0/3):
 		return true // a mix mostly reaches old code
 	case mixes < firstMixes && recorded < 1.0/3 && (s.Steps > 0 || mixed < mixShare):
@@ -100,7 +110,8 @@ func (s *Schedule) isTurnOfWalks(now time.Time, rival Source, st State) bool {
 	return mixShare*generated < mixed
 }
 
-// isTimeToGrow reports whether half of the search is over, by which time most kinds of command have succeeded.
+// isTimeToGrow reports whether the job of large states may begin. It waits until half of the search is over, by which
+// time most kinds of command have succeeded, and can be tried for growing the state.
 func (s *Schedule) isTimeToGrow(now time.Time, st State) bool {
 	const enoughLogs = 200
 	hasBegunAllGiven := !st.Ready[Given] && !st.AwaitsRecording
