@@ -7,18 +7,23 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
 )
 
-// Log is one whose entries a machine has applied.
+// Before a fault can be injected into a log, a run must list the log's points: the changes of files at which the
+// process can be killed. That run is costly, so this file chooses the logs that are worth listing, by their coverage.
+
+// Log is a log whose entries a machine has applied without a fault.
 type Log struct {
-	Name  string
+	Name string
+	// Clock is the time at which the machine's clock starts.
 	Clock time.Time
 	check.Script
-	// Kinds has a text for each entry, which is equal for those that do the same sort of thing.
+	// Kinds has a label for each entry. Entries with the same kind of command have the same label.
 	Kinds []string
-	// Goals has a number for each block and each kind of command that the log reaches.
+	// Goals is the log's coverage: a number for each block of code that has run, and each kind of command that has
+	// succeeded.
 	Goals map[int]bool
 }
 
-// Offer adds a log whose points may be listed. Of those that reach nothing new, only the newest is kept.
+// Offer adds a candidate for NextLog. Of the logs that reach no new goal, the pool keeps only the newest.
 func (p *Pool) Offer(log *Log) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -39,7 +44,8 @@ func (p *Pool) Offer(log *Log) {
 	}
 }
 
-// NextLog returns the log with the most goals that no listed one has. Without any, it returns the newest, or nil.
+// NextLog returns the next log whose points the caller should list: the log with the most goals that no listed log has.
+// If all goals are listed, it returns the newest log once, and then nil.
 func (p *Pool) NextLog() *Log {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -57,6 +63,7 @@ func (p *Pool) NextLog() *Log {
 	return log
 }
 
+// unlisted counts the goals of a log that no listed log has.
 func (p *Pool) unlisted(log *Log) (n int) {
 	for goal := range log.Goals {
 		if !p.isListed[goal] {

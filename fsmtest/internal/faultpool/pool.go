@@ -14,30 +14,39 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
+// A point is a moment at which a kill or a failing write can be injected, such as "before the third write of this call
+// of Apply". A machine has far more points than a search can try. So a Pool groups the points that are alike, and
+// always chooses from the group with the fewest tries.
+
 const (
 	// sampleSize limits the points that a group keeps.
 	sampleSize = 8
-	// endingsPerPoint is about the number of endings that vary gives.
+	// endingsPerPoint is about the number of different trials that group.complete makes of one point.
 	endingsPerPoint = 4
-	// maxCutTries limits the tries of a group of cuts, so that a long search returns their time to the other faults.
+	// maxCutTries limits the tries of a group of cut writes, so that a long search spends its time on the other faults.
 	maxCutTries = 16
-	// exactOrdinals is the last ordinal with a group of its own. Later changes are mostly those of a loop.
+	// exactOrdinals is the number of a call's first changes that get a group each. Later changes mostly come from a
+	// loop, and share groups.
 	exactOrdinals = 16
 )
 
-// faultType is a sort of fault: a check.Call for a kill, or one of these.
+// faultType is a type of fault. For a plain kill it is the check.Call that is killed, and otherwise one of these
+// constants.
 type faultType string
 
 const (
-	secondKill   faultType = "second kill"
+	// secondKill is a kill during the recovery from a first kill.
+	secondKill faultType = "second kill"
+	// failingWrite is a write that fails with ENOSPC.
 	failingWrite faultType = "failing write"
-	// cuttingKill and shortWrite end a write at a page's end.
+	// cuttingKill is a kill that lets a write store its data up to the end of a page.
 	cuttingKill faultType = "cutting kill"
-	shortWrite  faultType = "short write"
+	// shortWrite is a full disk that does the same.
+	shortWrite faultType = "short write"
 )
 
-// rotation has the order of the turns. Most groups are those of a store that opens or closes, so that entries would
-// get few kills without it.
+// rotation is the order in which the types of fault take turns. Most groups belong to a store that opens or closes, so
+// without fixed turns few kills would hit Apply.
 var rotation = func() []faultType {
 	const apply, install = faultType(check.InApply), faultType(check.InInstall)
 	return []faultType{
@@ -46,49 +55,69 @@ var rotation = func() []faultType {
 	}
 }()
 
-// family has the changes of one sort in calls of one sort.
+// family identifies the groups that differ only in their ordinal, such as all kills before a write in Apply of a "set"
+// command.
 type family struct {
 	faultType faultType
-	in        check.Call
-	kind      string
-	verb      sandbox.Verb
+	// in is the call that the fault interrupts.
+	in check.Call
+	// kind is the result of Trial.kind.
+	kind string
+	// verb is the type of the change, such as a write or a rename. It is "" for the end of the call.
+	verb sandbox.Verb
 }
 
+// groupKey identifies a group. Its printed values seed the group's random numbers.
 type groupKey struct {
 	family
+	// ordinal counts the call's changes with this verb, from 1. Above exactOrdinals, it stands for a range of changes.
 	ordinal int
 }
 
 // group has points that are likely to have the same outcome.
 type group struct {
 	groupKey
-	// sample is a random one of the points, which seen counts. The PageEnd of each is the last of its write.
-	sample      []Trial
-	seen, tries int
-	// tieBreak orders the groups that are otherwise equal, and selects the first ending.
+	// sample is a random sample of the group's points. The PageEnd of each trial is the last at which its write can be
+	// cut.
+	sample []Trial
+	// seen counts the points that were added to the group.
+	seen int
+	// tries counts the trials that the group has supplied.
+	tries int
+	// tieBreak orders groups with equal numbers of tries. Its parity selects the ending of the group's first trial.
 	tieBreak int
-	// random is the group's own, so that a stray change by a store's goroutine does not alter the others' trials.
+	// random belongs to this group alone, so that a stray change by a store's goroutine does not alter the trials of
+	// other groups.
 	random *rand.Rand
 }
 
-// Pool has the points of a search.
+// Pool holds the points of a search, and chooses the next fault to inject. It is safe for concurrent use.
 type Pool struct {
 	seed uint64
 	mu   sync.Mutex
 
+	// hasLogs is set once Offer has been called.
 	hasLogs bool
+	// waiting has the offered logs that reach a goal which no listed log reaches.
 	waiting []*Log
-	newest  *Log
-	// isListed has all offered goals. It is true for those of a log that NextLog has returned.
+	// newest is the last offered log that reached no new goal, or nil.
+	newest *Log
+	// isListed has a key for each goal of an offered log. The value is true once NextLog has returned a log with that
+	// goal.
 	isListed map[int]bool
 
 	groups []*group
 	byKey  map[groupKey]*group
-	tries  map[family]int
-	// turns has the next one of Next first, and cutTurns that of NextCut.
-	turns, cutTurns []faultType
-	// changesFiles is set once any call has had a change, and storesState once one other than a start has.
-	changesFiles, storesState bool
+	// tries counts the trials that the groups of each family have supplied.
+	tries map[family]int
+	// turns is the rotation of Next. Its first element has the next turn.
+	turns []faultType
+	// cutTurns is the rotation of NextCut.
+	cutTurns []faultType
+	// changesFiles is set once any call has changed a file.
+	changesFiles bool
+	// storesState is set once a call other than a start has changed a file, or NoteStoredState has been called.
+	storesState bool
 }
 
 // New returns an empty pool.
@@ -97,21 +126,22 @@ func New(seed uint64) *Pool {
 		tries: map[family]int{}, turns: slices.Clone(rotation), cutTurns: []faultType{cuttingKill, shortWrite}}
 }
 
-// Prefer gives the next turns to the faults that are like f.
+// Prefer gives the next turns to faults of the same type as f.
 func (p *Pool) Prefer(f check.Fault) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.turns = append(slices.Repeat([]faultType{typeOf(f)}, len(p.turns)), p.turns...)
 }
 
-// NoteStoredState says that the machine has data after a clean restart. It may write that only as it closes.
+// NoteStoredState records that the machine has data after a clean restart. No listed call need show that, since a
+// machine may write its files only as it closes.
 func (p *Pool) NoteStoredState() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.changesFiles, p.storesState = true, true
 }
 
-// EndFailingWrites gives their turns to kills.
+// EndFailingWrites removes failing writes from the rotations, so that kills get their turns.
 func (p *Pool) EndFailingWrites() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -134,17 +164,18 @@ func typeOf(f check.Fault) faultType {
 	return faultType(f.In)
 }
 
-// Add enters the changes of the call that t interrupts, and the end of that call.
+// Add adds the points of the call that t interrupts, and a point at the end of that call.
 func (p *Pool) Add(t Trial, points []session.Point) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(points) > 0 {
 		p.changesFiles = true
-		p.storesState = p.storesState || t.In != check.InStart && t.In != check.InRestart
+		p.storesState = p.storesState || (t.In != check.InStart && t.In != check.InRestart)
 	}
 
-	// A kill before the first change is like one after the previous call, unless a sink has been closed or a mapping
-	// written since. A write may also be torn, or fail.
+	// A kill before a call's first change leaves the same files as a kill after the previous call, so that point is
+	// dropped. It stays in a snapshot, whose sink may have been closed by then, and before a commit, since a mapped
+	// file may have been written. It also stays before a write, which can be torn or fail.
 	beginsWithMetadata := len(points) > 0 && points[0].Verb != sandbox.Write && points[0].Verb != sandbox.Commit
 	if beginsWithMetadata && t.In != check.InSnapshot {
 		points = points[1:]
@@ -160,9 +191,10 @@ func (p *Pool) Add(t Trial, points []session.Point) {
 	}
 }
 
-// AddCuts enters the writes of the call that t interrupts that cross the end of a page.
+// AddCuts adds the points at which a write can be cut. writes has the writes that cross the end of a page, in the call
+// that t interrupts.
 func (p *Pool) AddCuts(t Trial, writes []session.LongWrite) {
-	if t.In == check.InStart { // see vary
+	if t.In == check.InStart { // bbolt does not survive a torn first write, which no user can change
 		return
 	}
 
@@ -178,9 +210,9 @@ func (p *Pool) AddCuts(t Trial, writes []session.LongWrite) {
 	}
 }
 
-// AddRecovery enters the changes with which a machine has recovered from the kill of t.
+// AddRecovery adds points for a second kill: the changes with which a machine has recovered from the kill of t.
 func (p *Pool) AddRecovery(t Trial, points []session.Point) {
-	if t.PageEnd > 0 { // they would displace the points of other recoveries
+	if t.PageEnd > 0 { // the recoveries from cuts would displace the points of other recoveries
 		return
 	}
 
@@ -191,6 +223,7 @@ func (p *Pool) AddRecovery(t Trial, points []session.Point) {
 	}
 }
 
+// add adds the trial t for the point at to its group, and creates the group if it is new.
 func (p *Pool) add(t Trial, at session.Point) {
 	key := groupKey{faultType: typeOf(t.Fault), verb: at.Verb, ordinal: at.Nth}
 	if key.faultType != secondKill {
@@ -204,17 +237,21 @@ func (p *Pool) add(t Trial, at session.Point) {
 	if g == nil {
 		random := rand.New(rand.NewPCG(p.seed, uint64(crc32.ChecksumIEEE(fmt.Append(nil, key)))))
 		g = &group{groupKey: key, random: random, tieBreak: random.IntN(1 << 30)}
-		if key.faultType == secondKill { // the repairs come first, and first kills have covered the entries after them
+
+		// Early points come first. A recovery begins with its repairs, and first kills have already covered the entries
+		// that it applies afterwards.
+		if key.faultType == secondKill {
 			g.tieBreak = key.ordinal
 		}
 		p.byKey[key] = g
 		p.groups = append(p.groups, g)
 	}
 
+	// This is reservoir sampling, with a lower limit on the probability so that the points of later logs still get in.
 	g.seen++
 	if len(g.sample) < sampleSize {
 		g.sample = append(g.sample, t)
-	} else if i := g.random.IntN(min(g.seen, 4*sampleSize)); i < sampleSize { // later logs must still get in
+	} else if i := g.random.IntN(min(g.seen, 4*sampleSize)); i < sampleSize {
 		g.sample[i] = t
 	}
 }
@@ -238,13 +275,15 @@ func (p *Pool) HasWork() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	isDue := func(g *group) bool { return p.isWorthTrying(g) && slices.Contains(p.turns, g.faultType) }
-	return len(p.waiting) > 0 || p.newest != nil && p.storesState || slices.ContainsFunc(p.groups, isDue)
+	return len(p.waiting) > 0 || (p.newest != nil && p.storesState) || slices.ContainsFunc(p.groups, isDue)
 }
 
-// Next returns a trial from the least tried group of the next turn, unless none is left.
+// Next returns a trial from the least tried group of the type of fault that has the next turn. ok is false if no group
+// is worth trying.
 func (p *Pool) Next() (t Trial, ok bool) { return p.next(&p.turns) }
 
-// NextCut is like Next, for the trials of AddCuts. Next returns those only after Prefer.
+// NextCut is like Next, for the cut writes that AddCuts has added. Next returns a cut only after Prefer has asked for
+// one.
 func (p *Pool) NextCut() (t Trial, ok bool) { return p.next(&p.cutTurns) }
 
 func (p *Pool) next(turns *[]faultType) (t Trial, ok bool) {
@@ -253,17 +292,18 @@ func (p *Pool) next(turns *[]faultType) (t Trial, ok bool) {
 	for range *turns {
 		now := (*turns)[0]
 		*turns = append((*turns)[1:], now)
-		open := slices.DeleteFunc(slices.Clone(p.groups), func(g *group) bool { return g.faultType != now || !p.isWorthTrying(g) })
+		isIneligible := func(g *group) bool { return g.faultType != now || !p.isWorthTrying(g) }
+		open := slices.DeleteFunc(slices.Clone(p.groups), isIneligible)
 		if len(open) == 0 {
 			continue
 		}
 
-		// One rename matters as much as the many writes before it.
+		// The tries of the family break ties, since one rename matters as much as the many writes before it.
 		g := slices.MinFunc(open, func(a, b *group) int {
 			return cmp.Or(a.tries-b.tries, p.tries[a.family]-p.tries[b.family], a.tieBreak-b.tieBreak)
 		})
 		t = g.sample[g.random.IntN(len(g.sample))]
-		if now != secondKill { // its points belong to one way of recovering
+		if now != secondKill { // a second kill's point exists only in the recovery of this exact trial
 			t = g.complete(t)
 		}
 		g.tries++
@@ -273,7 +313,7 @@ func (p *Pool) next(turns *[]faultType) (t Trial, ok bool) {
 	return t, false
 }
 
-// Coverage returns the number of groups with a first kill, and the number of all that could have one.
+// Coverage returns the number of groups of plain kills that have been tried, and the number of all such groups.
 func (p *Pool) Coverage() (tried, all int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -5,16 +5,20 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
-// These limit the entries after a fault. Many may overwrite the damage, and few may not read it.
+// These are the numbers of entries that a trial may apply after its fault. Trials use both, since many entries may
+// overwrite the corrupt data, and few may never read it.
 const fewEntries, manyEntries = 3, 48
 
-// Trial is a fault in a part of a log.
+// Trial is one fault to inject, with the entries before and after it.
 type Trial struct {
-	Log    *Log
+	Log *Log
+	// Script is a prefix of the log. The fault follows its first Script.Late entries, or interrupts the last of them. A
+	// snapshot follows its first Script.Cut entries, if those have a command.
 	Script check.Script
 	check.Fault
 }
 
+// kind returns the label of the entry whose Apply is interrupted, or "" if the fault is in another call.
 func (t Trial) kind() string {
 	switch {
 	case t.In != check.InApply:
@@ -27,8 +31,9 @@ func (t Trial) kind() string {
 
 func (t Trial) mayFailWrite() bool { return t.In == check.InApply || t.In == check.InInstall }
 
-// complete completes the trial of a point in a group. The tries of a group alternate between two endings: one compares
-// at once, and the other goes on.
+// complete makes a runnable trial of a point: it chooses how much of a write is stored, the snapshot before the fault,
+// and the entries after it. The tries of a group alternate between two endings. One compares the state right after the
+// recovery, and the other first applies further entries.
 func (g *group) complete(t Trial) Trial {
 	// bbolt does not survive a torn first write, which no user can change.
 	mayTear := t.At.Verb == sandbox.Write && !t.FailsWrite && t.In != check.InStart
@@ -38,12 +43,13 @@ func (g *group) complete(t Trial) Trial {
 		t.Tears = mayTear && g.random.IntN(2) == 0
 	}
 
-	// Restore repairs most damage, so most entries have no snapshot before them.
+	// Restore repairs most corruption, so only every third try has a snapshot before the fault.
 	before := t.Script.Late - max(1, t.Batch)
 	if t.In == check.InApply && g.tries%3 == 2 && before > 0 {
 		t.Script.Cut = 1 + g.random.IntN(before)
 	}
 
+	// A trial needs a command. So a fault before the first command is always followed by entries.
 	goesOn := (g.tries+g.tieBreak)%2 == 1
 	further := 0
 	switch {
@@ -52,7 +58,7 @@ func (g *group) complete(t Trial) Trial {
 	case goesOn:
 		further = fewEntries
 	}
-	t.RestartsLater = goesOn && (further == fewEntries || g.random.IntN(3) == 0) // a restart may repair too
+	t.RestartsLater = goesOn && (further == fewEntries || g.random.IntN(3) == 0) // a restart may repair the files
 
 	// Only a start reads the part that a short write has stored.
 	t.RestartsLater = t.RestartsLater || g.faultType == shortWrite
