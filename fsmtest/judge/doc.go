@@ -12,9 +12,9 @@
 //
 // Packages fsmlog and fsmprogram have the types that the build, the generator, the file format and the search share.
 //
-// Only lockstepFSM creates the machine. One taken from a test may be a stand-in, be half built, or belong to a raft
-// that applies entries too, and would pass without being judged. The search stays in Lockstep's process, so a call that
-// hangs or crashes cannot end it.
+// A machine is an instance of the user's raft.FSM, and only the user's function lockstepFSM creates it. A machine that
+// was taken from a test might be a fake, be half built, or belong to a raft that applies entries too, and would pass
+// without being judged. The search stays in Lockstep's process, so a call that hangs or crashes cannot end it.
 //
 // # A search
 //
@@ -26,16 +26,17 @@
 //  4. Each check turns a log into two runs that differ in one respect, such as the clock, a snapshot or a restart.
 //  5. Package session sends each run's operations to the machine through a pipe. Replies and states return as images,
 //     copies without addresses or layout.
-//  6. If the runs differ, the first matching row of policy/table.go sets the severity. A violation is confirmed in new
-//     processes, and shrunk.
+//  6. If the runs differ, the first matching rule of policy/table.go sets the severity. A violation is confirmed in
+//     new processes, and shrunk.
 //  7. fsmcheck/verdict.go gives the verdict. A search that has judged too little is undecided.
 //
-// An entry costs dozens of runs in the checks, and a deep defect needs thousands of entries. So walks apply generated
-// entries only once, and propose the logs that reach new code to the checks. A walk decides nothing itself.
+// An entry costs dozens of runs in the checks, and a deep defect needs thousands of entries. So the search also makes
+// walks. A walk applies generated entries once, without any check, and proposes the logs that reach new code to the
+// checks. It decides nothing itself.
 //
 // To test a crash, the sandbox holds a system call that changes a file, and the process is killed there
-// (fsmcheck/fault.go). That covers cgo, and needs no ptrace. A finding counts only if clean stops before and after the
-// interrupted call lack it.
+// (fsmcheck/fault.go). That covers cgo, and needs no ptrace. A finding counts only if it does not also appear after a
+// clean stop before or after the interrupted call.
 //
 // --race builds a second binary with the race detector. Its concurrent calls share no lock or pipe, which would hide
 // races. --upgrade-from builds a binary of the old version, and passes logs, snapshots and folders between the
@@ -52,7 +53,8 @@ package judge
 
 import "embed"
 
-// Copied has the packages with which the user's test binary serves its machine and reads its state, with their tests.
+// Copied has the source of the packages that are compiled into the user's test binary, with their tests. They serve the
+// machine, and read its state.
 //
 //go:embed machine image/*.go
 var Copied embed.FS

@@ -10,9 +10,14 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 )
 
+// Some failures say nothing about the machine: a call may hang because it waits for the user's server, which does not
+// run. The runner then abandons the current log. Each further run fails at once, until the log is repeated, is counted
+// as lost, or clearAbandoned lets it go on.
+
 // abandonment says why a log cannot be judged any further.
 type abandonment struct {
-	kind   abandonKind
+	kind abandonKind
+	// reason is a clause for the verdict.
 	reason string
 	// entry is the entry that was being applied, or nil.
 	entry *entry
@@ -23,17 +28,24 @@ type abandonment struct {
 type abandonKind int
 
 const (
+	// callFailed is a call that has crashed or hung through no clear fault of the machine, or a state that cannot be
+	// read.
 	callFailed abandonKind = iota
+	// startFailed is a failure of lockstepFSM on an empty folder.
 	startFailed
 	// startDenied is a failure of lockstepFSM after a denial of the sandbox.
 	startDenied
-	// sharedProcessCrashed may be the fault of the goroutines and the memory of earlier machines.
+	// sharedProcessCrashed is the crash of a process that has had several machines. The goroutines and the memory of
+	// the earlier machines may be to blame.
 	sharedProcessCrashed
 
-	// The others concern the search, and not one run.
+	// The remaining kinds concern the search, and not one run. clearAbandoned does not clear them.
 
+	// mustRepeat asks to judge the log again from its start, because a setting such as runner.isolated has changed.
 	mustRepeat
+	// outOfTime means that the deadline of the log's source has passed.
 	outOfTime
+	// fatal is an error of the host, which ends the search.
 	fatal
 )
 
@@ -44,10 +56,12 @@ func (a *abandonment) is(kinds ...abandonKind) bool {
 
 func (rn *runner) isAbandoned() bool { return rn.abandoned != nil }
 
-// abandon ends the current log, unless a is nil. The first reason counts.
+// abandon abandons the current log, unless a is nil. If the log is abandoned already, the first reason stays.
 func (rn *runner) abandon(a *abandonment) { rn.abandoned = cmp.Or(rn.abandoned, a) }
 
-// clearAbandoned keeps the log after a run that it does not need. It reports whether that run had abandoned it.
+// clearAbandoned lets the current log go on after an optional run, such as an attempt to shrink it. It reports whether
+// that run had abandoned the log. If the reason concerns the whole search, the log stays abandoned and the result is
+// false.
 func (rn *runner) clearAbandoned() bool {
 	if rn.abandoned == nil || rn.abandoned.is(mustRepeat, outOfTime, fatal) {
 		return false
@@ -56,14 +70,15 @@ func (rn *runner) clearAbandoned() bool {
 	return true
 }
 
-// abandonmentFor returns the reason for which a failure ends the log, or nil if a check can judge it. f may be nil.
+// abandonmentFor returns the reason for which a failure abandons the log, or nil if a check can judge the failure. f
+// may be nil.
 func (rn *runner) abandonmentFor(run *runResult, f *session.Failure) *abandonment {
 	switch {
 	case f.Is(session.HostError):
 		return &abandonment{kind: fatal, err: f.Err}
 	case f.Is(session.Crash, session.OutOfMemory) && f.SharedProcess:
 		return &abandonment{kind: sharedProcessCrashed, reason: noResponseText(f)}
-	case run.hasFault(): // blameFault decides
+	case run.hasFault(): // blameFault decides what a failure after an injected fault means
 		return nil
 	case f.Is(session.Unreadable):
 		return &abandonment{reason: "the machine could not be read: " + f.Text +
@@ -77,11 +92,15 @@ func (rn *runner) abandonmentFor(run *runResult, f *session.Failure) *abandonmen
 		return nil
 	}
 
-	if policy.Classify(policy.Observation{Subject: policy.NoResponse, Facts: rn.failureFacts(run, f)}) == policy.JudgeAsFailure {
+	// The process has crashed or hung. The policy decides whether the machine is to blame.
+	noResponse := policy.Observation{Subject: policy.NoResponse, Facts: rn.failureFacts(run, f)}
+	if policy.Classify(noResponse) == policy.JudgeAsFailure {
 		return nil
 	}
+
+	// Later mixes avoid the entry that is named here. A failed batch does not show which of its entries is the cause.
 	a := &abandonment{reason: noResponseText(f) + deniedClause(run.DeniedEver)}
-	if op, _ := run.ops[run.Done].(session.Apply); len(f.Entries) > 0 && len(op.Entries) <= 1 { // a batch does not tell
+	if op, _ := run.ops[run.Done].(session.Apply); len(f.Entries) > 0 && len(op.Entries) <= 1 {
 		a.entry = &f.Entries[0]
 	}
 	return a
@@ -89,6 +108,8 @@ func (rn *runner) abandonmentFor(run *runResult, f *session.Failure) *abandonmen
 
 // failureFacts describes a failure in a run for the policy.
 func (rn *runner) failureFacts(run *runResult, f *session.Failure) policy.Facts {
+	// Only the check of empty snapshots has a RefusableSnapshot, and no command precedes that. So no generated entry
+	// can have made the state invalid yet.
 	isBeforeCommands := count[session.RefusableSnapshot](run.ops[run.Done:]) > 0
 	return policy.Facts{
 		policy.AllowedByRaft:     f.Is(session.NotApplicable),
@@ -124,7 +145,7 @@ const (
 	untilCertain hangPolicy = iota
 	// untilBlocked gives up on any blocked call. It is for repeating a known hang.
 	untilBlocked
-	// untilLimit always waits for the whole time.
+	// untilLimit always waits for the whole callLimit.
 	untilLimit
 )
 
@@ -134,6 +155,7 @@ func (how hangPolicy) limit() process.Limit {
 	}}
 }
 
+// withHangPolicy calls f while the runner has another hangPolicy.
 func (rn *runner) withHangPolicy(how hangPolicy, f func()) {
 	before := rn.hangPolicy
 	rn.hangPolicy = how

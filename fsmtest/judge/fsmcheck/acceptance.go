@@ -12,10 +12,15 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// tableName matches the name of a table or a bucket in an area. Unlike a key, it belongs to the name of a finding.
+// A user accepts a finding with a directive, "//lockstep:accept CHECK: SUBJECT // REASON". This file derives the check
+// and the subject of a finding, and matches them with the directives. A directive with shapes, such as "Restore: lost
+// Gate.scans", covers only differences in memory, and field.go matches it.
+
+// tableName matches the name of a database table or bucket in an area, such as ["users"]. Unlike a key, that name is
+// part of a directive's subject.
 var tableName = regexp.MustCompile(`\["([^"]*)"\]`)
 
-// subjectOf returns an area as the path for accept.In.
+// subjectOf returns an area as the subject of a directive. For example, db["users"] becomes db.users.
 func subjectOf(area string) string { return tableName.ReplaceAllString(area, ".$1") }
 
 // NameOf returns the name by which a directive accepts a difference.
@@ -23,7 +28,8 @@ func NameOf(c accept.Check, d image.Difference) accept.Finding {
 	return accept.In(c, subjectOf(areaOf(d)))
 }
 
-// AcceptsDeclared reports whether a directive without shapes names a field around a difference as "Type.field".
+// AcceptsDeclared reports whether a directive without shapes accepts d by the declaration of a field on its path, as in
+// "Type.field".
 func AcceptsDeclared(directives *accept.Set, c accept.Check, d image.Difference) bool {
 	return slices.ContainsFunc(d.Declarations(), func(name string) bool {
 		return directives.AcceptsDeclared(accept.In(c, name))
@@ -38,7 +44,8 @@ func (f *finding) acceptName() accept.Finding {
 	return f.shapelessAcceptName()
 }
 
-// shapelessAcceptName returns the name of f without shapes. That of a difference is its path.
+// shapelessAcceptName returns the name by which a directive without shapes accepts f. The subject is the path of a
+// difference, or the method, function or property that has failed.
 func (f *finding) shapelessAcceptName() accept.Finding {
 	switch failed := f.failure; {
 	case failed == nil && f.area == repliesArea:
@@ -61,10 +68,11 @@ func (f *finding) shapelessAcceptName() accept.Finding {
 	return accept.In(accept.Failure, f.failure.Method)
 }
 
-// accepts reports whether a directive without shapes covers f or its cause. A comparison goes on after that.
+// accepts reports whether a directive without shapes covers f, either for the check of f or for a check whose defect
+// would cause f. The comparison then drops f, and goes on to look for other findings.
 func (l *ledger) accepts(f *finding) bool {
 	name := f.shapelessAcceptName()
-	isCause := func(c accept.Check) bool {
+	isAcceptedIn := func(c accept.Check) bool {
 		return l.options.Accepted.Accepts(accept.Finding{Check: c, Subject: name.Subject})
 	}
 
@@ -77,14 +85,17 @@ func (l *ledger) accepts(f *finding) bool {
 	if f.check == check.NewProcess && f.where == inRestoredState { // Restore may note which process has written it
 		causes = append(causes, accept.Restore)
 	}
-	if !isCause(name.Check) && !slices.ContainsFunc(causes, isCause) {
-		// Such a line says nothing about its area, where an interface may hold other types.
+
+	if !isAcceptedIn(name.Check) && !slices.ContainsFunc(causes, isAcceptedIn) {
+		// A directive for "Type.field" is not recorded below. It says nothing about the area of f, where an interface
+		// may hold other types too.
 		namesType := func(c accept.Check) bool { return AcceptsDeclared(l.options.Accepted, c, f.differences[0]) }
 		isOfState := f.failure == nil && f.where != inReplies
 		return isOfState && (namesType(name.Check) || slices.ContainsFunc(causes, namesType))
 	}
 
-	// A Restore that reads an accepted source differs from the original too.
+	// The record lets the directive explain the findings of later checks. For example, a Restore that reads an accepted
+	// clock also differs from the original.
 	l.update(func() {
 		if f.failure == nil {
 			l.known[f.keyIn(f.check.Name)] = true
@@ -95,15 +106,17 @@ func (l *ledger) accepts(f *finding) bool {
 	return true
 }
 
-// followsAccepted reports whether f comes after a difference in data whose cause a directive without shapes accepts, as
-// when Restore sets deadlines by an accepted clock. Such a line covers the rest of the run. The caller holds the lock.
+// followsAccepted reports whether f comes after a field difference in its runs whose cause a directive without shapes
+// accepts. For example, Restore may set deadlines by an accepted clock, which changes later replies. Such a directive
+// covers the rest of the run. The caller holds the lock.
 func (l *ledger) followsAccepted(f *finding) bool {
 	return slices.ContainsFunc(f.suspects, func(g *finding) bool {
 		isAcceptedIn := func(name string) bool { return l.accepted[g.keyIn(name)] }
-		isEarlier := g.where < f.where || f.failure != nil || f.check.Reapplies && f.where == inMemoryAtCut
+		isEarlier := g.where < f.where || f.failure != nil || (f.check.Reapplies && f.where == inMemoryAtCut)
 		return isDataFieldDiff(g) && !g.isAccepted && isEarlier &&
 			slices.ContainsFunc(g.check.Explanations(), isAcceptedIn)
 	})
 }
 
+// changedEntry is the name by which a directive accepts that the machine changes Log.Data.
 var changedEntry = accept.In(accept.ChangedEntry, "Data")

@@ -10,16 +10,20 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// baselineSummary sums up the baselines of the jobs that have ended.
+// baselineSummary merges what all workers have learned about the machine, such as the parts of its state that could not
+// be read. The verdict turns that into caveats: clauses that say what a pass does not cover.
 type baselineSummary struct {
+	// machine is zero if no machine has started.
 	machine protocol.Machine
-	survey  image.Survey
+	// survey says which parts of the state were read, and which were left out.
+	survey image.Survey
 	// noise names the places in which new machines differ.
 	noise []string
 	// hasKeptState is set if a machine has had data after a restart, before any entry.
 	hasKeptState bool
 }
 
+// add merges the baseline of a worker that has ended.
 func (o *baselineSummary) add(b *baseline) {
 	if b.machine.Type != "" {
 		o.machine = b.machine
@@ -39,8 +43,10 @@ func (o *baselineSummary) isOnDisk() bool {
 	return o.survey.Database || o.survey.Store || o.survey.Files
 }
 
-// stateCaveats says which parts of the state were not compared, or only by a guess. It marks the minor ones in l.
+// stateCaveats returns the caveats about parts of the state that were not compared, or only by a guess. It marks the
+// minor caveats in l.
 func (o *baselineSummary) stateCaveats(l *ledger) (caveats []string) {
+	// list adds a caveat that ends with names, unless there are none. It returns the text in either case.
 	list := func(text string, names []string) string {
 		text += listOf(slices.Sorted(slices.Values(names)))
 		if len(names) > 0 {
@@ -55,7 +61,8 @@ func (o *baselineSummary) stateCaveats(l *ledger) (caveats []string) {
 	}
 	list("some state was seen only through replies and snapshots: ", unread)
 	if o.survey.Files && o.survey.Database {
-		caveats = append(caveats, "files beside the database, if they hold state, were compared only for nondeterminism")
+		caveats = append(caveats,
+			"files beside the database, if they hold state, were compared only for nondeterminism")
 	}
 	if hasOwnClock(&o.survey) {
 		caveats = append(caveats, "the store's own clock was varied by only a second")
@@ -81,7 +88,8 @@ func (o *baselineSummary) pendingWrites() []string {
 		"commit them before Apply returns, or name its field in //lockstep:local if they are never committed"}
 }
 
-// uncommittedRows returns a caveat if rows were read through a transaction. No state shows if it will commit.
+// uncommittedRows returns a caveat if database rows were read through an open transaction, since the state does not
+// show whether that transaction will commit.
 func (o *baselineSummary) uncommittedRows() []string {
 	if len(o.survey.Uncommitted) == 0 {
 		return nil
@@ -90,10 +98,10 @@ func (o *baselineSummary) uncommittedRows() []string {
 		": if its writes are never committed, name its field in //lockstep:local"}
 }
 
-// restartCaveats says which restarts the machine's setup has ruled out.
+// restartCaveats returns the caveats about restarts that the machine's setup has ruled out.
 func (o *baselineSummary) restartCaveats(p *fsmprogram.Program) (caveats []string) {
 	isInMemory := o.machine.Type != "" && !o.machine.HasFolder && !o.isOnDisk()
-	startsEmpty := isInMemory || o.machine.HasFolder && !o.hasKeptState
+	startsEmpty := isInMemory || (o.machine.HasFolder && !o.hasKeptState)
 	if option := p.SkipsRestoreOnStart; option.MayApply() && startsEmpty {
 		caveats = append(caveats, untriedCaveat(option, o.machine.HasFolder))
 	}

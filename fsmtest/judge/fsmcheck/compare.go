@@ -15,8 +15,13 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// compare returns the findings of a check: one for each area, and in memory for each shape. It compares the state at
-// the snapshot, the replies, the final state, and what snapshots restore, and ends after the first with a violation.
+// A check runs one script twice: the base run, and the other run, which differs in one respect. This file compares the
+// two. Each difference or failure gets its severity from package policy, and becomes a finding. "The cut" is the
+// position in the script at which the check takes its snapshot. An area is a path in the state without its keys, such
+// as "users[*].name".
+
+// compare returns the findings of a check's two runs: one for each area that differs, and in memory one for each shape
+// of difference in that area. other is nil for a check with a single run, whose only finding can be a failure.
 func (j *judge) compare(ck *check.Check, s script, base, other *runResult) []*finding {
 	c := &comparison{judge: j, check: ck, script: s, base: base, other: other}
 	if ck.Plan != nil {
@@ -25,16 +30,18 @@ func (j *judge) compare(ck *check.Check, s script, base, other *runResult) []*fi
 	return c.collect()
 }
 
+// collect compares the runs, and returns the findings with their severities capped by the check's ceiling.
 func (c *comparison) collect() []*finding {
 	base, other := c.base, c.other
 	switch {
 	case c.isAbandoned():
 	case other == nil && base.failure != nil:
 		c.addFailure(base.failure, nil)
-	case other == nil, !base.isComplete():
+	case other == nil, !base.isComplete(): // there is nothing to compare
 	case other.failure.WaitsOnChannel() && other.dropsSnapshots() && c.waitsForServer():
 		c.abandon(&abandonment{reason: noResponseText(other.failure)})
-	case other.failure != nil && (base.failure == nil || !other.isComplete()): // else no last snapshot works
+	// If the last snapshot fails in both runs, this check is not the cause, and the rest can still be compared.
+	case other.failure != nil && (base.failure == nil || !other.isComplete()):
 		c.addSuspectsAtCut()
 		c.addFailure(other.failure, nil)
 	case other.isComplete():
@@ -56,7 +63,7 @@ func (c *comparison) collect() []*finding {
 		}
 	}
 
-	// A field that only warns in memory is part of the violation that a snapshot has shown in it.
+	// A warning about an area in memory adds nothing if a snapshot has shown a violation in the same area.
 	return slices.DeleteFunc(c.found, func(f *finding) bool {
 		return f.severity == policy.Warning && slices.Contains(violated, f.area)
 	})
@@ -69,25 +76,32 @@ type comparison struct {
 	script      script
 	base, other *runResult
 
+	// found has the findings so far that no directive accepts.
 	found []*finding
-	// suspects has the rows among those, and the differences whose shapes are accepted.
+	// suspects has the field differences so far, including those that a directive with shapes accepts. A later
+	// violation names them as its possible causes.
 	suspects []*finding
-	// memoryDiffers is set for any other difference in memory, also one that does not count.
+	// memoryDiffers is set if memory differs outside the areas of the suspects, even if the policy ignores the
+	// difference.
 	memoryDiffers bool
-	// cutDiffers is set for one at the cut that is no noise.
+	// cutDiffers is set if the machine's fields or databases differ at the cut, in more than noise.
 	cutDiffers bool
-	// roundTrips has the runs of isSaved.
+
+	// The remaining fields cache the results of further runs.
+
+	// roundTrips has the runs of isHeldBySnapshots.
 	roundTrips []roundTrip
-	// newMachineNoise has the result of the runs of differsWhenNew, or is nil.
+	// newMachineNoise has the places that differsWhenNew has found, or is nil.
 	newMachineNoise *noise
-	// orderedByPersist has the kinds for which isOrderOfPersist holds.
+	// orderedByPersist has the path patterns for which isOrderOfPersist holds.
 	orderedByPersist []string
 	// shiftedRun is the run of isLaterPosition, or nil.
 	shiftedRun *runResult
-	// isDoubtful has the result of hasDoubtfulStart, or is nil.
+	// isDoubtful points to the result of hasDoubtfulStart, or is nil.
 	isDoubtful *bool
 }
 
+// evidence has a function for each fact that the policy is to establish only if a rule needs it.
 type evidence = map[policy.Fact]func() bool
 
 // classify adds the facts about the search and the check to those of an observation, and asks the policy.
@@ -104,9 +118,11 @@ func (c *comparison) classify(subject policy.Subject, facts policy.Facts, costly
 	return policy.Classify(policy.Observation{Subject: subject, Facts: facts, Evidence: costly})
 }
 
+// ceiling returns the worst severity that a finding of this check can have.
 func (c *comparison) ceiling() policy.Severity {
 	return c.classify(policy.Ceiling, policy.Facts{}, evidence{
-		policy.DoubtfulStart: func() bool { return c.check.Plan == nil && c.hasDoubtfulStart() }, // else see blameFault
+		// For a check with a fault, blameFault establishes this fact.
+		policy.DoubtfulStart: func() bool { return c.check.Plan == nil && c.hasDoubtfulStart() },
 	})
 }
 
@@ -115,25 +131,30 @@ func (c *comparison) newFinding(area string) *finding {
 		suspects: c.suspects}
 }
 
-// addFailure adds the finding for a failure. resaved is finding.resaved.
-func (c *comparison) addFailure(failed *session.Failure, resaved *runResult) {
+// addFailure adds the finding for a failed call, unless the check, the policy or a directive ignores it. If the call
+// has failed while a last snapshot was restored for comparison, failedRestore is that run. Otherwise it is nil.
+func (c *comparison) addFailure(failed *session.Failure, failedRestore *runResult) {
 	if c.check.Reports != nil && !c.check.Reports(failed) {
 		return
 	}
+
 	f := c.newFinding(failed.Method)
 	f.failure = failed
-	f.failedRestore = resaved
+	f.failedRestore = failedRestore
 	if failed.Is(session.Panic) {
 		f.area += " at " + failed.Response.Stack
 	}
 
+	// The evidence that a report needs later is kept in f as it is established.
 	facts := c.failureFacts(cmp.Or(c.other, c.base), failed)
 	facts[policy.PanicAtNewEntry] = f.isPanicOfEntry()
 	facts[policy.AtConfiguration] = failed.IsAtEntry() && c.script.Entries[failed.At].IsConfiguration()
 	f.severity = c.classify(policy.Failure, facts, evidence{
-		policy.WorksOtherwise:     func() bool { return c.worksOnSomeData(c.script) },
-		policy.OnlyOtherSeedFails: func() bool { return resaved != nil && c.restoreAndSaveOnce(c.base.Final).isComplete() },
-		policy.AnyMembers:         func() bool { return c.panicsWithoutMembers(f) },
+		policy.WorksOtherwise: func() bool { return c.worksOnSomeData(c.script) },
+		policy.OnlyOtherSeedFails: func() bool {
+			return failedRestore != nil && c.restoreAndSaveOnce(c.base.Final).isComplete()
+		},
+		policy.AnyMembers: func() bool { return c.panicsWithoutMembers(f) },
 		policy.GuessedPayload: func() bool {
 			f.isDueToGuess = c.mayBeDueToGuess(f)
 			return f.isDueToGuess
@@ -152,7 +173,8 @@ func (c *comparison) addFailure(failed *session.Failure, resaved *runResult) {
 	}
 }
 
-// add adds a difference to the finding for its area, and returns that.
+// add classifies a difference, and adds it to the finding for its area. It returns that finding, which is not in
+// c.found if the policy ignores the difference or a directive accepts it.
 func (c *comparison) add(subject policy.Subject, at comparedPart, area string, d image.Difference) *finding {
 	f := c.newFinding(area)
 	f.where = at
@@ -160,6 +182,7 @@ func (c *comparison) add(subject policy.Subject, at comparedPart, area string, d
 	if subject == policy.Memory && !d.Stored {
 		f.field = c.fieldAt(at, d)
 	}
+
 	f.severity = c.classify(subject, policy.Facts{
 		policy.AtCut:      at == inMemoryAtCut,
 		policy.InBytes:    at == inSnapshotBytes,
@@ -182,6 +205,7 @@ func (c *comparison) add(subject policy.Subject, at comparedPart, area string, d
 		return f
 	}
 
+	// A finding keeps only the differences of the part of the runs in which it first showed.
 	if i := slices.IndexFunc(c.found, f.matches); i >= 0 {
 		f = c.found[i]
 		if f.where == at {
@@ -190,6 +214,8 @@ func (c *comparison) add(subject policy.Subject, at comparedPart, area string, d
 		return f
 	}
 
+	// A directive with shapes accepts only the difference in memory, and not its consequences. So the field stays a
+	// suspect.
 	f.isAccepted = f.isCoveredBy(c.options.Accepted.Accepts)
 	if !f.isAccepted {
 		c.found = append(c.found, f)
@@ -200,6 +226,8 @@ func (c *comparison) add(subject policy.Subject, at comparedPart, area string, d
 	return f
 }
 
+// compareRuns compares two complete runs in the order of time: the memory at the cut, the replies, the final memory,
+// and the last snapshots. It stops after the first part with a violation.
 func (c *comparison) compareRuns() {
 	stages := []func(){
 		func() { c.compareMemory(inMemoryAtCut, c.base.Cut, c.other.Cut) },
@@ -207,6 +235,8 @@ func (c *comparison) compareRuns() {
 		func() { c.compareMemory(inMemoryAtEnd, c.base.End, c.other.End) },
 		c.compareSnapshots,
 	}
+
+	// The other run applies some entries twice, so only its final state must be equal.
 	if c.check.Reapplies {
 		stages = stages[2:]
 	}
@@ -214,8 +244,9 @@ func (c *comparison) compareRuns() {
 		stages = append(stages, c.compareLiveSnapshot)
 	}
 
-	// A check that only warns needs no consequence.
-	isFinal := func(f *finding) bool { return isViolation(f) || isDataFieldDiff(f) && c.ceiling() == policy.Warning }
+	// After a field difference, the comparison goes on to look for a consequence. That is needless if the check can
+	// only warn.
+	isFinal := func(f *finding) bool { return isViolation(f) || (isDataFieldDiff(f) && c.ceiling() == policy.Warning) }
 	for _, stage := range stages {
 		if stage(); slices.ContainsFunc(c.found, isFinal) {
 			return
@@ -223,6 +254,7 @@ func (c *comparison) compareRuns() {
 	}
 }
 
+// compareMemory adds the differences between two images of the machine's fields, databases and package variables.
 func (c *comparison) compareMemory(at comparedPart, a, b *image.Image) {
 	if a == nil { // the runs do not read the state there
 		return
@@ -242,11 +274,12 @@ func (c *comparison) compareMemory(at comparedPart, a, b *image.Image) {
 		}
 
 		isSuspect := slices.ContainsFunc(c.suspects, func(f *finding) bool { return areNested(f.area, areaOf(d)) })
-		c.memoryDiffers = c.memoryDiffers || !d.Provisional && !isSuspect
+		c.memoryDiffers = c.memoryDiffers || (!d.Provisional && !isSuspect)
 	}
 }
 
-// addSuspectsAtCut notes the fields that differed at the cut of a run that has failed later. They are not judged.
+// addSuspectsAtCut records the areas that differed at the cut, before the other run failed. They are only possible
+// causes of that failure, and no findings.
 func (c *comparison) addSuspectsAtCut() {
 	if c.base.Cut == nil || c.other.Cut == nil || c.check.Reapplies {
 		return
@@ -260,7 +293,8 @@ func (c *comparison) addSuspectsAtCut() {
 	}
 }
 
-// compareReplies finds the first command whose replies differ. No client waits for a change of members.
+// compareReplies adds the differences of the first command whose replies differ. It skips changes of members, for whose
+// replies no client waits.
 func (c *comparison) compareReplies() {
 	for i, e := range c.script.Entries {
 		a, b := c.base.Replies[i].Value, c.other.Replies[i].Value
@@ -278,14 +312,15 @@ func (c *comparison) compareReplies() {
 	}
 }
 
-// compareLiveSnapshot finds a snapshot that holds later entries, although applying them again has done no harm.
+// compareLiveSnapshot adds the differences that show that a snapshot holds entries from after its call of Snapshot.
+// That is a finding even if applying those entries again has done no harm.
 func (c *comparison) compareLiveSnapshot() {
 	for _, d := range slices.DeleteFunc(image.Distinct(c.base.Cut, c.other.Cut), c.noise.has) {
 		c.add(policy.LiveSnapshot, inMemoryAtCut, areaOf(d), d)
 	}
 }
 
-// hasGrown is policy.Grew.
+// hasGrown reports whether d is a number outside of any collection that is greater in the other run.
 func hasGrown(d image.Difference) bool {
 	if d.Before == nil || d.After == nil || d.Keyed {
 		return false
@@ -302,7 +337,8 @@ func IsOneInstant(d image.Difference) bool {
 	return errBefore == nil && errAfter == nil && before.Equal(after)
 }
 
-// areaOf names the field in which a difference ends, so that a collection and its elements are one area.
+// areaOf returns the area of a difference: the path of its innermost field, without keys. A collection and its elements
+// are one area, so both users["a"] and users["b"] give "users".
 func areaOf(d image.Difference) string {
 	kind := d.Kind
 	for strings.HasSuffix(kind, "[*]") {
@@ -319,6 +355,7 @@ func PathText(path string) string {
 	return cmp.Or(strings.TrimPrefix(path, "."), "the state")
 }
 
+// variableOf returns the name of the package variable in which d lies, or "".
 func variableOf(d image.Difference) string {
 	name, _, _ := protocol.CutVariable(d.Path)
 	return name

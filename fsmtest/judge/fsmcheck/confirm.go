@@ -12,23 +12,31 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
+// This file takes a finding from its first appearance to the ledger. The finding must recur in new processes, must not
+// appear between two identical runs, and must not follow from a denial of the sandbox. Its script is then shrunk.
+// A field difference is a finding that only memory shows, with no known consequence.
+
 const (
 	// recurrences is the number of further times that a finding must appear.
 	recurrences = 2
-	// controlRuns is the number of repetitions of its base run that must lack a difference. It is plainRunsIfUnsteady if
-	// the finding has not appeared each time.
-	controlRuns, controlRunsIfFlaky = 6, 12
-	// shrinkTime limits the shrinking of a violation, and briefShrinkTime that of other findings.
-	shrinkTime, briefShrinkTime = 30 * time.Second, 2 * time.Second
+	// controlRuns is the number of repetitions of a finding's base run that must not show its difference.
+	controlRuns = 6
+	// controlRunsIfFlaky replaces controlRuns if the finding has not appeared in each repetition.
+	controlRunsIfFlaky = 12
+	// shrinkTime limits the shrinking of a violation.
+	shrinkTime = 30 * time.Second
+	// briefShrinkTime limits the shrinking of most other findings.
+	briefShrinkTime = 2 * time.Second
 )
 
+// reportAll reports each finding that the ledger does not yet account for.
 func (j *judge) reportAll(findings []*finding) {
-	// The last finding may have included this one.
+	// Each step below may report another finding that accounts for f, so f is tested again before the next.
 	isOpen := func(f *finding) bool { return !j.isDone() && len(j.ledger.unreported([]*finding{f})) > 0 }
 
 	for _, f := range inOrderOfReports(findings) {
 		if isOpen(f) {
-			j.runSkipped()
+			j.runSkipped() // an earlier check may name the cause
 		}
 		if isOpen(f) && j.inputs.HasGenerated(f.script) {
 			j.checkRecordedOnly(f)
@@ -39,15 +47,16 @@ func (j *judge) reportAll(findings []*finding) {
 	}
 }
 
-// checkRecordedOnly runs the check of f without the generated entries, which a finding must not seem to need.
+// checkRecordedOnly runs the check of f on its script without the generated entries. A report must not claim to need
+// entries that the server may never send, if recorded entries show the defect too.
 func (j *judge) checkRecordedOnly(f *finding) {
 	if s := withoutGenerated(f.script, j.inputs.IsGeneratedAt); s.Commands() > 0 && f.check.Fits(s) {
 		j.runCheck(f.check, s, nil)
-		j.clearAbandoned() // an entry may have needed the others
+		j.clearAbandoned() // a remaining entry may depend on the removed ones
 	}
 }
 
-// report confirms a finding, shrinks it, and enters it into the ledger.
+// report confirms a finding, shrinks it, and adds it to the ledger.
 func (j *judge) report(f *finding) {
 	if f.check.Plan != nil && f.failure.HasHung() && !isViolation(f) { // each repetition would take callLimit
 		j.ledger.add(f, narrator{j.runner}.describe(f))
@@ -60,7 +69,8 @@ func (j *judge) report(f *finding) {
 	}
 }
 
-// reportHang is like report. Each full wait takes many seconds, so only the shortest log gets one.
+// reportHang is like report, for a call that hangs. Waiting for the whole callLimit takes many seconds, so shrinking
+// gives up on any blocked call, and only the shortest script gets the full wait.
 func (j *judge) reportHang(f *finding) {
 	var shrunk *finding
 	j.withHangPolicy(untilBlocked, func() { shrunk = j.confirmAndShrink(f) })
@@ -81,7 +91,8 @@ func (j *judge) reportHang(f *finding) {
 	}
 }
 
-// confirmAndShrink returns the shortest form of a finding, or nil if it does not count. The ledger then has the reason.
+// confirmAndShrink returns f with its shortest script, or nil if f must not be reported. In that case the ledger has
+// the reason, or the log is abandoned.
 func (j *judge) confirmAndShrink(f *finding) *finding {
 	defer func(before *finding) { j.confirming = before }(j.confirming)
 	j.confirming = f
@@ -103,7 +114,9 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 	}
 
 	confirmed := j.confirm(f)
-	if confirmed == nil && f.baseAlsoDiffers && j.alwaysRecurs(f) { // a rare disturbance must not hide a steady defect in its field
+
+	// A rare disturbance in a field must not hide a defect that always shows in the same field.
+	if confirmed == nil && f.baseAlsoDiffers && j.alwaysRecurs(f) {
 		confirmed = j.confirm(f)
 	}
 	switch {
@@ -118,24 +131,28 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 		return nil
 	}
 
+	// A finding that only extends an earlier report needs no short script. A machine may have dozens of field
+	// differences, so those get the long limit only until they have used it up together.
 	limit := briefShrinkTime
 	if !j.ledger.needsStory(confirmed, j.job.name) {
 		limit = 0
-	} else if isViolation(f) || isDataFieldDiff(f) && j.ledger.timeOnFieldDiffs() < shrinkTime { // a server may have dozens
+	} else if isViolation(f) || (isDataFieldDiff(f) && j.ledger.timeOnFieldDiffs() < shrinkTime) {
 		limit = shrinkTime
 	}
 	shrunk := j.shrinkWithin(confirmed, limit)
 	shrunk.related = j.ledger.unreported(shrunk.related)
 
-	// Once a row is accepted, nothing shrinks its log. The line for a field that only then differs would match nothing.
+	// Drop the field differences that only the shrunk script shows. Once the user has accepted f, no search shrinks its
+	// log any more, so a directive for such a field would match nothing.
 	shrunk.related = slices.DeleteFunc(slices.Clone(shrunk.related), func(g *finding) bool {
 		return isFieldDiff(g) && !slices.ContainsFunc(confirmed.related, g.matches)
 	})
 	return shrunk
 }
 
-// differsOnlyAcrossProcesses reports whether a difference of a large state, whose machines have a process each, is only one
-// between processes. That is allowed for a layout, but not for replies and rows.
+// differsOnlyAcrossProcesses reports whether a difference in a large state, whose machines have a process each,
+// vanishes if the machines share a process. The layout of memory may differ between processes, but replies and database
+// rows may not.
 func (j *judge) differsOnlyAcrossProcesses(f *finding) bool {
 	mayBeLayout := f.failure == nil && f.where != inReplies && !f.differences[0].IsData()
 	if !mayBeLayout || j.job.sharesProcess || j.search.needsIsolation.Load() {
@@ -148,11 +165,13 @@ func (j *judge) differsOnlyAcrossProcesses(f *finding) bool {
 			again = j.repeat(f, f.script)
 		}
 	})
-	return !j.clearAbandoned() && again == nil && j.repeat(f, f.script) != nil // or it is only rare
+
+	// The last run rules out a finding that is merely rare.
+	return !j.clearAbandoned() && again == nil && j.repeat(f, f.script) != nil
 }
 
-// confirm returns f as it appears again with each machine in a new process, or nil. If only machines of one process
-// can be compared, they share a new one.
+// confirm returns f as it appears again with each machine in a new process, or nil. If only machines of one process can
+// be compared, they share one new process.
 func (j *judge) confirm(f *finding) (confirmed *finding) {
 	if j.job.sharesProcess && f.failure == nil {
 		j.host.Stop()
@@ -162,10 +181,11 @@ func (j *judge) confirm(f *finding) (confirmed *finding) {
 	return confirmed
 }
 
-// reproduce returns f as it last appeared, if it does so often enough.
+// reproduce repeats the check of f, and returns the finding of the last repetition. It returns nil if f does not recur
+// often enough, or if two base runs differ in the same area.
 func (j *judge) reproduce(f *finding) *finding {
 	retries := f.check.Retries
-	if f.check.Plan != nil { // the goroutines of a store may shift the point
+	if f.check.Plan != nil { // the goroutines of a store may shift the point of the fault
 		retries = check.Again.Retries
 	}
 
@@ -185,12 +205,13 @@ func (j *judge) reproduce(f *finding) *finding {
 		return nil
 	}
 
-	// What differs between any two machines is not the fault of this check's variation, unless that is the process.
+	// A difference between any two machines is not caused by this check's variation, so control runs follow. A failure
+	// needs none, and neither do the checks that look for exactly such differences.
 	if c := f.check; last.failure != nil || c.Name == check.Again.Name || c == check.NewProcess {
 		return last
 	}
 
-	// Two runs of a nondeterministic machine may agree by chance.
+	// One control run is not enough for a violation: two runs of a nondeterministic machine may agree by chance.
 	runs := controlRuns
 	if f.severity <= policy.Warning {
 		runs = 1
@@ -206,7 +227,7 @@ func (j *judge) reproduce(f *finding) *finding {
 	return last
 }
 
-// alwaysRecurs reports whether f appears in each of many repetitions, which chance hardly brings about.
+// alwaysRecurs reports whether f appears in each of many repetitions, which is unlikely for a random disturbance.
 func (j *judge) alwaysRecurs(f *finding) bool {
 	for range controlRunsIfFlaky {
 		if j.repeat(f, f.script) == nil {
@@ -216,15 +237,16 @@ func (j *judge) alwaysRecurs(f *finding) bool {
 	return true
 }
 
-// differsFromBase repeats the base run of f, and reports whether it differs from an earlier one in the place of f.
+// differsFromBase repeats the base run of f, and reports whether the new run differs from an earlier one in the area of
+// f.
 func (j *judge) differsFromBase(f *finding, earlier *runResult) bool {
-	explains := func(g *finding) bool { // a random order loses nothing
+	explains := func(g *finding) bool { // a random order does not explain a different value
 		return g.area == f.area && (g.field.shape != accept.Order || f.field.shape == accept.Order)
 	}
 	return slices.ContainsFunc(j.compare(check.Again, f.script, earlier, j.play(f.script, f.check.Base)), explains)
 }
 
-// repeat runs the check of f on a script, and returns the finding that is like f, or nil.
+// repeat runs the check of f on a script, and returns the finding that matches f, or nil.
 func (j *judge) repeat(f *finding, s script) *finding {
 	c := f.check
 	if !c.Fits(s) || s.Commands() == 0 { // a replay needs a command
@@ -244,13 +266,15 @@ func (j *judge) repeat(f *finding, s script) *finding {
 	return next
 }
 
-// shrinkWithin returns f with fewer entries, if that is confirmed too.
+// shrinkWithin returns f with a shorter script, if it finds and confirms one within the time limit. Otherwise it
+// returns f.
 func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
-	// A shorter script may make an entry hang, which must cost neither the log nor the finding.
 	until := time.Now().Add(limit)
 	shortest := j.simplifyFault(f, until)
 	k := shrinker{best: shortest.script, deadline: until, fails: func(s script) (script, bool) {
 		next := j.repeatShorter(shortest, s)
+
+		// A shorter script may make an entry hang, which must cost neither the log nor the finding.
 		if j.clearAbandoned() || next == nil {
 			return s, false
 		}
@@ -261,12 +285,15 @@ func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
 		return s, true
 	}}
 
-	isGrown := j.job.source == schedule.Grown || j.options.isReplay && k.length() > fsmlog.LongestMix // or it may be
+	// Removing ranges takes too many runs in a large state. A replay does not know the source of its log, so it takes
+	// any long log for a large state.
+	isGrown := j.job.source == schedule.Grown || (j.options.isReplay && k.length() > fsmlog.LongestMix)
 	if isGrown {
 		k.removeBlocks()
 	}
 	if !isGrown || k.length() <= fsmlog.LongestMix/3 {
-		relinker{runner: j.runner, k: &k, base: func() *runResult { return shortest.base }}.removeRanges(f.check.Retries)
+		base := func() *runResult { return shortest.base }
+		relinker{runner: j.runner, k: &k, base: base}.removeRanges(f.check.Retries)
 	}
 	if isViolation(f) || isDataFieldDiff(f) {
 		k.removePairs()
@@ -284,7 +311,8 @@ func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
 	return shortest
 }
 
-// explainUnconfirmed looks for the reason why a finding has not recurred in new processes.
+// explainUnconfirmed looks for the reason why a finding has not recurred in new processes. If no other finding accounts
+// for f then, it records f as unconfirmed.
 func (j *judge) explainUnconfirmed(f *finding) {
 	if f.check.Plan != nil {
 		j.warnUnconfirmed(f)
@@ -295,6 +323,8 @@ func (j *judge) explainUnconfirmed(f *finding) {
 	if j.isDone() {
 		return
 	}
+
+	// If f recurs in the shared process, earlier machines there have caused it.
 	if !j.isolated && !f.baseAlsoDiffers && j.reproduce(f) != nil {
 		j.isolate("earlier ones in the same process changed the results")
 		j.abandon(&abandonment{kind: mustRepeat})
@@ -316,8 +346,9 @@ func (j *judge) explainUnconfirmed(f *finding) {
 	}
 }
 
-// checkSyncPools looks for a sync.Pool that has carried a value from the end of one run to the start of the next.
-// A machine that gets the log twice then shows that by itself.
+// checkSyncPools looks for a sync.Pool that has carried a value from the end of one run to the start of the next. It
+// applies the log twice in a row, so that a single machine finds its own pooled values, and runs check.NewProcess on
+// that.
 func (j *judge) checkSyncPools(f *finding) {
 	c := check.NewProcess
 	if j.isolated || j.isStuck(c.IfStuck) || j.options.AfterModule || f.severity <= policy.Warning {
@@ -329,7 +360,7 @@ func (j *judge) checkSyncPools(f *finding) {
 		twice.Entries = fsmlog.AppendAgain(twice.Entries, e, time.Millisecond)
 	}
 
-	// Other nondeterminism would fail that check too.
+	// Other nondeterminism would fail that check too, so it is ruled out first.
 	j.inNewProcesses(func() {
 		if len(j.findingsOf(check.Again, twice, nil)) == 0 {
 			j.runCheck(c, twice, nil)

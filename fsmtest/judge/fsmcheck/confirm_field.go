@@ -10,8 +10,13 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// inOrderOfReports puts rows before a violation, which may end the search. Those in its own place follow it, since it
-// accounts for them unless it does not recur.
+// A field difference is a field that differs in memory between the two runs of a check, while no reply or snapshot
+// shows it. It may be a harmless cache, or lost data. This file reports such differences, and runs further scripts that
+// may turn one into a violation by showing a consequence.
+
+// inOrderOfReports sorts findings for reporting. Field differences come first, since a violation may end the search.
+// But a field difference in the area of a violation comes last: the violation accounts for it, unless the violation
+// does not recur.
 func inOrderOfReports(findings []*finding) []*finding {
 	var first, others, last []*finding
 	for _, f := range findings {
@@ -28,12 +33,14 @@ func inOrderOfReports(findings []*finding) []*finding {
 	return slices.Concat(first, others, last)
 }
 
-// reportFieldDiff is like report. The other rows of the shortest log share its story, which saves shrinking each.
+// reportFieldDiff is like report, for a field difference. Other field differences in the shrunk script are reported
+// with the same script, which saves shrinking each of them.
 func (j *judge) reportFieldDiff(f *finding) {
 	began, isNew := time.Now(), j.ledger.needsStory(f, j.job.name)
 	if shrunk := j.confirmAndShrink(f); shrunk != nil {
 		for _, one := range append([]*finding{shrunk}, shrunk.related...) {
-			// Without shrinking, a new field would get a long story.
+			// If the table has the field of f already, the script was not shrunk. A new field then waits for its own
+			// report, so that it does not get a long script.
 			if one == shrunk || isNew || !j.ledger.needsStory(one, j.job.name) {
 				one.shrunkFrom = shrunk.shrunkFrom
 				j.ledger.addFieldDiff(one, narrator{j.runner}.describeFieldDiff(*one))
@@ -43,18 +50,20 @@ func (j *judge) reportFieldDiff(f *finding) {
 	j.ledger.update(func() { j.ledger.fieldDiffTime += time.Since(began) })
 }
 
-// consequenceTries is the number of logs in which each field and check gets seekConsequence.
+// consequenceTries is the number of logs in which seekConsequence runs for each pair of a field and a check.
 const consequenceTries = 2
 
-// seekConsequence tries further scripts in a check, if memory has differed in its run. That may be nil.
+// seekConsequence runs a check of snapshots on further scripts, if its other run had a field difference. run is that
+// other run, or nil.
 func (j *judge) seekConsequence(c *check.Check, s script, run *runResult) {
 	isShortRestore := run != nil && c.Stage == check.Snapshots && s.Cut <= fsmlog.LongestMix
 	if !isShortRestore || j.isDone() || !j.ledger.maySeek(run.suspects) {
 		return
 	}
 
-	// Repeated entries may be invalid, and another seed would not see the rows that only these scripts cause.
-	accepted := j.entriesKnownGood
+	// The repeated entries may be invalid. Only violations are reported, since a search with another seed would not see
+	// a field difference that only these scripts cause.
+	wereKnownGood := j.entriesKnownGood
 	j.entriesKnownGood = false
 	for _, next := range revealingScripts(c, s) {
 		if c.Fits(next) && !j.isDone() {
@@ -62,26 +71,28 @@ func (j *judge) seekConsequence(c *check.Check, s script, run *runResult) {
 			j.clearAbandoned()
 		}
 	}
-	j.entriesKnownGood = accepted
+	j.entriesKnownGood = wereKnownGood
 }
 
 // revealingScripts returns the scripts in which a difference at the cut of s is likeliest to have a consequence.
 func revealingScripts(c *check.Check, s script) []script {
-	// The entries that have written a field often read it too.
+	// The entries that have written a field often read it too, so apply them again after the snapshot.
 	twice := s.UpTo(s.Cut)
 	for _, e := range twice.Entries {
 		twice.Entries = fsmlog.AppendAgain(twice.Entries, e, time.Millisecond)
 	}
 	scripts := []script{twice}
 
-	// A Snapshot that changes memory may reuse its work. One entry can forget to discard that, and the next hide it.
+	// A Snapshot that changes memory may be caching its result. One entry may forget to invalidate that cache, and the
+	// next entry may hide the mistake. So each short prefix ends one entry after its snapshot.
 	for n := 2; c.Accept == accept.Snapshot && n <= min(len(s.Entries), walk.UsualSteps); n++ {
 		scripts = append(scripts, fsmlog.Placed(s.Entries[:n:n], fsmlog.Places{Snapshot: n - 1}))
 	}
 	return scripts
 }
 
-// maySeek counts a try for each field that has a row or a line with shapes, and reports whether any had one left.
+// maySeek reports whether seekConsequence has a try left for any of the suspects, and counts a try for each. Only field
+// differences count that are in the table of fields, or that a directive with shapes accepts.
 func (l *ledger) maySeek(suspects []*finding) (may bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -7,10 +7,21 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 )
 
-// denials has actions that the sandbox has denied in some runs, as in session.Outcome. Each may be "".
-type denials struct{ inMethod, afterInit, ever string }
+// The machine runs in a sandbox, which denies actions such as opening a network connection. A finding that a denial may
+// have caused says nothing about the machine, and is never a violation. This file decides whether a denial is a
+// possible cause.
 
-// with returns d and the denials of runs, which may be nil.
+// denials has actions that the sandbox has denied in some runs, in words that follow "did not let it". Each may be "".
+type denials struct {
+	// inMethod was denied during Apply, a snapshot or Restore.
+	inMethod string
+	// afterInit was denied after package initialization and TestMain.
+	afterInit string
+	// ever was denied at any time.
+	ever string
+}
+
+// with returns d with the denials of further runs added. A run may be nil.
 func (d denials) with(runs ...*runResult) denials {
 	for _, run := range runs {
 		if run != nil {
@@ -22,8 +33,9 @@ func (d denials) with(runs ...*runResult) denials {
 	return d
 }
 
-// possibleCause returns the denial that can have caused a failure in a script, or "". For a difference, f is nil. That
-// needs a denial in a method, since both sides have met those of their start.
+// possibleCause returns the denied action that may have caused the failure f in a script, or "". f is nil for a
+// difference between two runs. Only a denial in a method can cause that, since both runs had the same denials at their
+// start.
 func (d denials) possibleCause(rn *runner, f *session.Failure, s script) string {
 	switch {
 	case f == nil:
@@ -32,6 +44,8 @@ func (d denials) possibleCause(rn *runner, f *session.Failure, s script) string 
 		return d.afterInit
 	}
 
+	// The only denials were in package initialization or TestMain. Some libraries probe their host there, and go on
+	// without it.
 	if policy.Classify(policy.Observation{Subject: policy.DeniedInInit,
 		Facts: policy.Facts{
 			policy.PermissionError: f.Response.IsPermission,
@@ -46,7 +60,8 @@ func (d denials) possibleCause(rn *runner, f *session.Failure, s script) string 
 	return ""
 }
 
-// advice mentions a denial that was not taken for the cause of a failure, since that is a guess. f may be nil.
+// advice returns a remark on a denial that was judged not to be the cause of the failure f, since that judgement is a
+// guess. f may be nil.
 func (d denials) advice(f *session.Failure) []string {
 	if f == nil || d.ever == "" {
 		return nil
@@ -55,7 +70,8 @@ func (d denials) advice(f *session.Failure) []string {
 		"since other calls work."}
 }
 
-// denials returns none after a fault, since a machine with the same denials has worked without that.
+// denials returns the denials in the runs of f. It returns none for a finding after an injected fault, since a machine
+// with the same denials has worked without the fault.
 func (f *finding) denials() denials {
 	if f.check.Plan != nil {
 		return denials{}
@@ -63,10 +79,12 @@ func (f *finding) denials() denials {
 	return denials{}.with(f.failedRestore, f.base, f.other)
 }
 
+// denialOf returns the denied action that may have caused f, or "".
 func (j *judge) denialOf(f *finding) string {
 	return f.denials().possibleCause(j.runner, f.failure, f.script)
 }
 
+// denial returns the denied action that may have caused a mismatch between two versions, or "".
 func (m *mismatch) denial() string {
 	return m.trial.denials.possibleCause(m.runner, m.failedCall, m.script)
 }

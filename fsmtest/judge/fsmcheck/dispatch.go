@@ -8,11 +8,18 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
 )
 
-// eachJob runs jobs until there are no more, and no log is being recorded.
+// Each worker goroutine of a search asks the schedule for a job, which is usually one log to judge, and runs it. This
+// file has that loop, and records how each log has ended: judged, lost (it could not be judged), or unfinished (the
+// time ran out). The frontier is the coverage of the search, from which package walk proposes generated logs.
+
+// eachJob is the loop of a worker. It runs jobs until the schedule has none left, and the recording of the unit tests
+// can bring no more.
 func (s *search) eachJob(ctx context.Context, run func(job) error) (err error) {
 	const pause = 20 * time.Millisecond
 	for err == nil {
 		s.running.RLock()
+
+		// This is read under the lock, so the recording cannot arrive between it and nextJob.
 		mayGetMore := s.given.awaitsRecording
 		j, ok := s.nextJob()
 		if ok {
@@ -42,6 +49,7 @@ func (s *search) nextJob() (j job, ok bool) {
 		return job{}, false
 	}
 
+	// A source that seems ready may turn out to have no job. The schedule then chooses again without it.
 	now, state := time.Now(), s.state()
 	for {
 		turn, ok := s.schedule.Next(now, state)
@@ -73,7 +81,8 @@ func (s *search) progress() schedule.Progress {
 		HasTooFewKinds: s.tally.hasTooFewKinds(), FieldDiffTime: s.ledger.timeOnFieldDiffs()}
 }
 
-// isOutOfTime reports progress between two checks, and whether the job must end. No limit ends a likely violation.
+// isOutOfTime reports whether a job has passed its deadline. A log that is likely a violation has none. It is called
+// between two checks, and also updates the display of progress.
 func (s *search) isOutOfTime(j job) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -84,7 +93,7 @@ func (s *search) isOutOfTime(j job) bool {
 	return !j.proposal.IsUrgent && s.schedule.IsPastDeadline(time.Now(), j.source, s.progress())
 }
 
-// stats returns the counts so far. The caller holds the lock, or all jobs have ended.
+// stats returns the counts so far. The caller holds the lock, or all workers have ended.
 func (s *search) stats() Stats {
 	stats := s.tally.stats
 	stats.Walked = s.frontier.Walked()
@@ -94,13 +103,15 @@ func (s *search) stats() Stats {
 
 func (s *search) reportProgress() { s.options.Progress(s.stats()) }
 
-// recordJudgedLog enters a log that has met its checks. run is its plain run, or nil if it had no command that could be applied.
+// recordJudgedLog records a log whose checks have ended. run is its uninterrupted run, or nil if the log had no command
+// that could be applied.
 func (s *search) recordJudgedLog(j job, judged script, run *runResult) {
-	var mayFail bool
+	var isFailureExpected bool
 	s.update(func() {
 		s.tally.countDropped(j.dropped)
-		// A walk may propose a log for its panic alone.
-		mayFail = j.source == schedule.Generated && (s.tally.stats.Judged > 0 || s.frontier.HasWaypoints())
+
+		// A walk may propose a log only for its panic. That is no loss, as long as other entries are known to work.
+		isFailureExpected = j.source == schedule.Generated && (s.tally.stats.Judged > 0 || s.frontier.HasWaypoints())
 	})
 
 	switch {
@@ -108,14 +119,15 @@ func (s *search) recordJudgedLog(j job, judged script, run *runResult) {
 		s.recordCoverage(j, judged, run)
 		s.noteDenials(j, judged, run)
 		s.tallyJudgedLog(j, judged, run)
-	case mayFail, s.ledger.isDecided():
+	case isFailureExpected, s.ledger.isDecided():
 		s.frontier.Release(j.proposal, nil)
 	default:
 		s.recordLostLog(j, &abandonment{reason: "Apply failed at too many entries"})
 	}
 }
 
-// recordCoverage tells the frontier what a judged log has reached, and gives the log to the corpus if that is new.
+// recordCoverage tells the frontier which code a judged log has reached. It gives a mixed or generated log to the
+// corpus if no saved or recorded log reaches all of that code.
 func (s *search) recordCoverage(j job, judged script, run *runResult) {
 	goals := s.frontier.GoalsIn(judged.Entries, run.Replies)
 	if run.covers {
@@ -133,7 +145,8 @@ func (s *search) recordCoverage(j job, judged script, run *runResult) {
 	s.options.Keep(log)
 }
 
-// noteDenials enters what the sandbox has denied in a judged log. A made-up path does not make the search undecided.
+// noteDenials records what the sandbox has denied in a judged log. An entry that was rejected after a denial makes the
+// search undecided, unless the log has generated entries, which may name made-up paths.
 func (s *search) noteDenials(j job, judged script, run *runResult) {
 	if run.Denied != "" {
 		s.ledger.caveat("the sandbox did not let the machine " + run.Denied)
@@ -148,7 +161,7 @@ func (s *search) noteDenials(j job, judged script, run *runResult) {
 	}
 }
 
-// tallyJudgedLog enters a judged log into the tally and the sources.
+// tallyJudgedLog adds a judged log to the counts of the tally and of the sources.
 func (s *search) tallyJudgedLog(j job, judged script, run *runResult) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -163,7 +176,7 @@ func (s *search) tallyJudgedLog(j job, judged script, run *runResult) {
 	s.reportProgress()
 }
 
-// recordLostLog enters a log that could not be judged.
+// recordLostLog records a log that could not be judged, and keeps later mixes from failing in the same way.
 func (s *search) recordLostLog(j job, a *abandonment) {
 	s.frontier.Release(j.proposal, nil)
 	s.mu.Lock()
@@ -182,7 +195,7 @@ func (s *search) recordLostLog(j job, a *abandonment) {
 	s.reportProgress()
 }
 
-// recordUnfinishedLog enters a log that the end of the search has cut short.
+// recordUnfinishedLog records a log whose checks the end of the search has interrupted.
 func (s *search) recordUnfinishedLog(j job) {
 	s.frontier.GiveBack(j.proposal)
 	if j.source == schedule.Given {

@@ -15,12 +15,17 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// This file establishes the facts that cost further runs.
+// Package policy sets the severity of a finding from facts about it. This file establishes the facts that need further
+// runs of the machine, so the policy asks for each only if it can decide. "The cut" is the position of a script's
+// snapshot, and an image is a copy of a machine's state.
 
-// isHeldBySnapshots reports whether snapshots hold the field of a difference: Restore has brought back a value of it that a new
-// machine lacks. The defect may lose all of a larger state, so the beginnings of the script count too. Other logs do
-// not, since a replay lacks them. A package variable must be back as a whole in the base run, which has restored.
+// isHeldBySnapshots reports whether snapshots hold the field in which d lies. The evidence is a value of that field
+// which Restore has brought back, and which a new machine lacks.
+//
+// The defect may lose the whole field in a larger state, so prefixes of the script are tried too. Other logs are not,
+// since a replay would lack them.
 func (c *comparison) isHeldBySnapshots(d image.Difference) bool {
+	// A package variable must come back as a whole in the base run, which has restored a snapshot.
 	if name := variableOf(d); name != "" {
 		original := c.play(c.script, check.Uninterrupted)
 		isLost := func(lost image.Difference) bool { return variableOf(lost) == name }
@@ -30,6 +35,7 @@ func (c *comparison) isHeldBySnapshots(d image.Difference) bool {
 		return true
 	}
 
+	// Save and restore the prefixes of 1, 2, 4 and more entries, once for all fields.
 	if s := c.script; c.roundTrips == nil {
 		for n := 1; n < 2*s.Cut && n <= fsmlog.LongestMix; n *= 2 {
 			beginning := fsmlog.Placed(s.Entries[:min(n, s.Cut)], fsmlog.Places{Snapshot: n})
@@ -40,6 +46,7 @@ func (c *comparison) isHeldBySnapshots(d image.Difference) bool {
 		}
 	}
 
+	// matches collects the hashes of the values that have survived a round trip.
 	field := withoutKeys(d.Kind)
 	initial := valueHashesAt(c.emptyState.Image, field)
 	matches := map[uint64]bool{}
@@ -49,12 +56,12 @@ func (c *comparison) isHeldBySnapshots(d image.Difference) bool {
 		maps.Copy(matches, original)
 	}
 
-	// A number that both Apply and Restore count up matches in one value.
+	// A counter that both Apply and Restore increment can match in one value without being saved.
 	isCounter := d.Scalar && d.Before.String() != "true" && d.Before.String() != "false"
-	return len(matches) > 1 || len(matches) == 1 && !isCounter
+	return len(matches) > 1 || (len(matches) == 1 && !isCounter)
 }
 
-// differsWhenNew is policy.DiffersWhenNew.
+// differsWhenNew reports whether the place of d differs between the two runs of the check even without any entry.
 func (c *comparison) differsWhenNew(d image.Difference) bool {
 	if c.newMachineNoise == nil {
 		c.newMachineNoise = &noise{}
@@ -63,10 +70,13 @@ func (c *comparison) differsWhenNew(d image.Difference) bool {
 	return c.newMachineNoise.has(d)
 }
 
-// isLaterPosition is policy.LaterPosition. It moves those entries, so it needs to know no encoding. An element that
-// only one side has is data, unless the backup is empty: the first write may create the row of the index.
+// isLaterPosition reports whether the other run's value in d depends on the index, the term or the time of an entry
+// after the cut, as a "last applied index" does. It shifts those three and looks whether the value changes, so it need
+// not know how they are encoded.
 func (c *comparison) isLaterPosition(at comparedPart, d image.Difference) bool {
-	if at == inReplies || d.After == nil || d.Before == nil && c.hasData(c.base.End) {
+	// An element that only one side has is data, and no position. The exception is a backup of an empty state: the
+	// first write may have created the row that holds the index.
+	if at == inReplies || d.After == nil || (d.Before == nil && c.hasData(c.base.End)) {
 		return false
 	}
 	if c.shiftedRun == nil {
@@ -87,14 +97,17 @@ func (c *comparison) isLaterPosition(at comparedPart, d image.Difference) bool {
 	return slices.ContainsFunc(varies.paths, func(path string) bool { return areNested(path, d.Path) })
 }
 
-// worksOnSomeData is policy.WorksOtherwise for the beginnings of a script. An empty state does not count, since
-// it may never reach the code that fails.
+// worksOnSomeData reports whether Apply, a snapshot and Restore all succeed for some prefix of a script. That
+// establishes policy.WorksOtherwise. A prefix that leaves the state empty does not count, since it may never reach the
+// code that fails.
 func (rn *runner) worksOnSomeData(s script) bool {
 	if rn.isAbandoned() {
 		return false
 	}
+
+	// If no image ever shows data, as with counters or plain files, an entry that succeeds must be evidence enough.
 	whole := rn.play(s, check.Uninterrupted)
-	showsNoData := !rn.clearAbandoned() && whole.isComplete() && !rn.changesMemory && // as with counters or plain files
+	showsNoData := !rn.clearAbandoned() && whole.isComplete() && !rn.changesMemory &&
 		!rn.hasData(whole.Cut) && !rn.hasData(whole.End)
 
 	roundTrip := &check.Run{Ops: check.Restored.Ops, Properties: check.AtCaptures}
@@ -113,7 +126,7 @@ func (rn *runner) worksOnSomeData(s script) bool {
 	return false
 }
 
-// roundTrip is a state before and after a snapshot. Either is nil after a failure.
+// roundTrip is a state before a snapshot, and the state that the snapshot restores. Either is nil after a failure.
 type roundTrip struct{ original, restored *image.Image }
 
 // valueHashesAt returns the hashes of the values of a field, and of its elements, that are not zero.
@@ -156,8 +169,8 @@ func eachPart(root *image.Image, path string, visit func(path string, m *image.I
 	walk(root, path, 0)
 }
 
-// panicsWithoutMembers reports whether a panic at a change of members does not depend on their names, which are made
-// up. Every cluster's log has such an entry.
+// panicsWithoutMembers reports whether a panic at a change of members also happens with an empty list of members. The
+// panic then does not depend on the names that the judge has made up, and every real cluster would hit it.
 func (c *comparison) panicsWithoutMembers(f *finding) bool {
 	at := f.failure.At
 	s := fsmlog.Placed(slices.Clone(f.script.Entries[:at+1]), fsmlog.Places{})
@@ -168,16 +181,21 @@ func (c *comparison) panicsWithoutMembers(f *finding) bool {
 		return false
 	}
 
-	// ApplyBatch may quote the bytes that it has taken for a command. One line may also both find and parse a member.
+	// One line may both look up and parse a member, so the same stack is not enough: the texts must be equal too. But
+	// ApplyBatch may quote the bytes that it has mistaken for a command, which makes the texts differ.
 	return c.machine.IsBatching || again.Text == f.failure.Text
 }
 
-// These limit the runs that look for an earlier success of the entries that panic at one place: at first, and for each
-// further log.
-const firstEarlierTries, earlierTriesPerLog = 48, 6
+const (
+	// firstEarlierTries is the initial budget of runs that earlierSuccess has for each place of a panic.
+	firstEarlierTries = 48
+	// earlierTriesPerLog is added to that budget for each judged log.
+	earlierTriesPerLog = 6
+)
 
-// earlierSuccess returns a number of entries after which the one that has panicked would have succeeded. A server that
-// checks the state before it proposes would have let it pass there, and the entries in between can overtake it.
+// earlierSuccess looks for an earlier position in the script at which the entry that has panicked would have succeeded,
+// and returns the number of entries before that position. A server that validates a command before it proposes would
+// have accepted it there. The entries in between can then overtake it, so no validation prevents the panic.
 func (c *comparison) earlierSuccess(f *finding) (after int, ok bool) {
 	at := f.failure.At
 	entries, failed := f.script.Entries[:at], f.script.Entries[at]
@@ -187,7 +205,7 @@ func (c *comparison) earlierSuccess(f *finding) (after int, ok bool) {
 		}
 	}
 
-	// A warning stays one while it is shrunk.
+	// A warning must not become a violation while it is confirmed and shrunk.
 	if c.confirming != nil && c.confirming.severity != policy.Violation {
 		return 0, false
 	}
@@ -205,7 +223,7 @@ func (c *comparison) earlierSuccess(f *finding) (after int, ok bool) {
 	return 0, false
 }
 
-// earlierPositions returns numbers below n: all that are near either end, and ever fewer of the others.
+// earlierPositions returns positions below n: all that are near 0 or n, and ever fewer towards the middle.
 func earlierPositions(n int) (places []int) {
 	for distance := 0; distance < n; distance += 1 + distance/4 {
 		places = ordered.Add(places, n-1-distance, distance)
@@ -213,8 +231,8 @@ func earlierPositions(n int) (places []int) {
 	return places
 }
 
-// mayTryEarlier counts a run of earlierSuccess, and reports whether it is within the limit. Each panic costs a process,
-// and most logs of a correct machine may have one.
+// mayTryEarlier counts a run of earlierSuccess, and reports whether it is within the budget. Each panic costs a
+// process, and even a correct machine may panic in most logs.
 func (s *search) mayTryEarlier(area string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -223,8 +241,9 @@ func (s *search) mayTryEarlier(area string) bool {
 	return s.options.isReplay || t.earlierTries[area] <= firstEarlierTries+earlierTriesPerLog*t.stats.Judged
 }
 
-// waitsForServer reports whether the other run, which drops snapshots, may hang on a channel that the server reads.
-// Such a channel also fills if all snapshots are written, and a few more entries follow.
+// waitsForServer reports whether the hang of the other run, which drops snapshots, may be a send to a channel that only
+// the user's server reads. Such a channel also fills up in a control run that writes all its snapshots and applies a
+// few more entries.
 func (c *comparison) waitsForServer() (waits bool) {
 	const further = 8
 	s := c.script.UpTo(len(c.script.Entries))

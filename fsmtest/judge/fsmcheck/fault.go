@@ -14,32 +14,41 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
-// Kills and failing writes have jobs of their own, on logs that have met the other checks. So they have their own
-// budget, and whatever ends one of their runs loses no log.
+// This file injects faults into a machine that keeps files: it kills the process, or fails a write. A first run lists
+// the points of a log, which are the changes of files at which a fault can happen. Package faultpool chooses among
+// them, and each fault then runs as a check that compares the recovered machine with one that kept running.
+//
+// Faults have jobs of their own, on logs that have already been through the other checks. So they have their own
+// budget, and a run that cannot be judged does not count as a lost log.
 
 const (
-	// faultsPerJob follow the listing of up to logsPerJob logs.
-	faultsPerJob, logsPerJob = 14, 2
+	// faultsPerJob is the number of faults that a job tries, besides cut writes.
+	faultsPerJob = 14
+	// logsPerJob is the number of logs whose points a job lists before that.
+	logsPerJob = 2
 	// maxEntriesBeforeFault limits the entries before a fault, each of which is applied up to four times.
 	maxEntriesBeforeFault = 512
-	// faultBatchSize is the size of the batches in which a machine is killed.
+	// faultBatchSize is the number of entries in a call of ApplyBatch that is killed.
 	faultBatchSize = 3
-	// maxFaultHangs ends the faults of a search, since each takes callLimit.
+	// maxFaultHangs is the number of hangs after which a search injects no more faults, since each hang takes
+	// callLimit.
 	maxFaultHangs = 3
-	// maxRechecks limits the logs that a job gives to the other checks because a clean restart differs in them.
+	// maxRechecks limits the logs that a worker gives back to the other checks because even a clean restart differs in
+	// them.
 	maxRechecks = 3
 )
 
-// faults is the source of kills and failing writes.
+// faults is the source of the jobs that inject kills and failing writes.
 type faults struct {
 	search *search
 	pool   *faultpool.Pool
 	// hangs counts the calls that have hung after a kill.
 	hangs int
-	// journals has the names of the files to which Apply adds records too small for the judged logs to reach the end
-	// of a page.
+	// journals has the names of the files to which Apply appends records so small that no write of a judged log has
+	// crossed the end of a page.
 	journals map[string]bool
-	// cutFiles has the names of the files in which a kill has cut a write of Apply, so that a start has read the part.
+	// cutFiles has the names of the files in which a kill has cut a write of Apply short, so that a start has read a
+	// partial record.
 	cutFiles map[string]bool
 }
 
@@ -62,7 +71,7 @@ func (fs *faults) run(j *judge, next job) error {
 	return in.trySome(faultsPerJob)
 }
 
-// mayContinue reports progress after a fault, and whether there is time for another.
+// mayContinue reports whether there is time for another fault. It also updates the display of progress.
 func (fs *faults) mayContinue() bool {
 	s := fs.search
 	s.mu.Lock()
@@ -94,7 +103,7 @@ func (fs *faults) caveats() (caveats []string) {
 	return caveats
 }
 
-// whyNoFaults returns the reason for which the machine gets none, or "".
+// whyNoFaults returns the reason why no fault can be injected into the machine, or "".
 func (rn *runner) whyNoFaults() string {
 	switch {
 	case !rn.machine.HasFolder, rn.options.AfterModule:
@@ -107,7 +116,8 @@ func (rn *runner) whyNoFaults() string {
 	return ""
 }
 
-// offer gives a judge's current log, which has met its checks, to the pool. plain is its run, or nil.
+// offer gives a judge's current log to the pool, once its other checks have ended. plain is the log's uninterrupted
+// run, or nil. If the log was saved with a fault, offer repeats that fault at once.
 func (fs *faults) offer(j *judge, s script, plain *runResult) error {
 	l, saved := j.ledger, j.job.fault
 	if why := j.whyNoFaults(); why != "" {
@@ -136,12 +146,13 @@ func (fs *faults) offer(j *judge, s script, plain *runResult) error {
 	return nil
 }
 
-// repeatSaved tries a saved fault, and others like it: an edit may have moved its point.
+// repeatSaved tries a saved fault, and then others of its type, since an edit of the user's code may have moved its
+// point.
 func (in injector) repeatSaved(t faultpool.Trial) error {
 	in.pool.Prefer(t.Fault)
 
 	isJudged := false
-	for range 1 + check.Again.Retries { // so may the goroutines of a store
+	for range 1 + check.Again.Retries { // the goroutines of a store may shift the point too
 		isJudged = in.tryFault(t) || isJudged
 	}
 	if !isJudged && in.options.isReplay && !in.isDone() {
@@ -152,16 +163,18 @@ func (in injector) repeatSaved(t faultpool.Trial) error {
 	return in.trySome(faultsPerJob)
 }
 
-// injector tries the faults of a pool.
+// injector is a judge that tries the faults of a pool.
 type injector struct {
 	*judge
 	pool *faultpool.Pool
 }
 
-// trySome tries up to n faults, and then some cuts. Other checks need a process whose writes do not wait, since that
-// reorders goroutines.
+// trySome tries up to n faults, and then some cut writes.
 func (in injector) trySome(n int) error {
+	// In this process, each write waits for the sandbox's supervisor, which reorders goroutines. Other checks must not
+	// inherit it.
 	defer in.host.Stop()
+
 	n += cutsPerJob
 	for goesOn := true; n > 0 && goesOn && !in.isDone(); n-- {
 		t, ok := in.nextTrial(n)
@@ -178,7 +191,8 @@ func (in injector) trySome(n int) error {
 	return nil
 }
 
-// withLog calls runs while a log is the current one. Only a fatal error outlasts it.
+// withLog calls runs while log is the current log. If runs abandons the log, withLog repeats it in new processes where
+// that may help, or else adds a caveat. Only a fatal error stays in in.abandoned.
 func (in injector) withLog(log *faultpool.Log, runs func()) {
 	if in.isDone() {
 		return
@@ -198,6 +212,7 @@ func (in injector) withLog(log *faultpool.Log, runs func()) {
 	}
 }
 
+// planOf returns the plan that injects the fault of t into this machine.
 func (in injector) planOf(t faultpool.Trial) check.Plan {
 	if !in.machine.IsBatching { // a saved fault may be older than the machine
 		t.Batch = 0
@@ -205,7 +220,8 @@ func (in injector) planOf(t faultpool.Trial) check.Plan {
 	return check.Plan{Fault: t.Fault, SkipsRestore: in.skipsRestore(), HasProperties: in.hasProperties()}
 }
 
-// listPoints enters the points of a log into the pool. s has the places for its snapshot.
+// listPoints adds the points of all calls of a log to the pool: those of its entries, the first start, a snapshot,
+// Restore and a restart. s gives the position of the snapshot.
 func (in injector) listPoints(log *faultpool.Log, s script) {
 	var journals []string
 	in.withLog(log, func() {
@@ -224,15 +240,19 @@ func (in injector) listPoints(log *faultpool.Log, s script) {
 	if s.UpTo(s.Cut).Commands() == 0 {
 		s.Cut = len(s.Entries)
 	}
+
+	// The second snapshot has another before it, whose files it may replace. The second restart has no snapshot, since
+	// Restore would repair what a start has lost.
 	in.listCall(log, check.InStart, fsmlog.Places{})
 	in.listCall(log, check.InSnapshot, fsmlog.Places{Snapshot: s.Cut})
 	in.listCall(log, check.InSnapshot, fsmlog.Places{Snapshot: s.Cut, Lagging: s.Cut})
 	in.listCall(log, check.InInstall, fsmlog.Places{Snapshot: s.Cut, Lagging: min(s.Lag, s.Cut-1)})
 	in.listCall(log, check.InRestart, fsmlog.Places{Snapshot: s.Cut, Persist: s.Late})
-	in.listCall(log, check.InRestart, fsmlog.Places{Persist: s.Late}) // Restore would repair what a start has lost
+	in.listCall(log, check.InRestart, fsmlog.Places{Persist: s.Late})
 }
 
-// listEntries enters the points of each entry or batch, and returns what those calls have done.
+// listEntries adds the points of each entry to the pool, or those of each batch unless batch is 0. It returns the
+// changes of files that each call has made.
 func (in injector) listEntries(log *faultpool.Log, batch int) []session.Interruption {
 	size := max(1, batch)
 	calls := in.play(log.Script, check.EachEntry(size)).Interruptions
@@ -247,6 +267,8 @@ func (in injector) listEntries(log *faultpool.Log, batch int) []session.Interrup
 	return calls
 }
 
+// listCall adds the points of one call other than Apply to the pool. at gives the positions of the snapshot and the
+// call.
 func (in injector) listCall(log *faultpool.Log, call check.Call, at fsmlog.Places) {
 	t := faultpool.Trial{Log: log, Script: fsmlog.Placed(log.Entries, at), In: call}
 	in.withLog(log, func() {
@@ -257,7 +279,8 @@ func (in injector) listCall(log *faultpool.Log, call check.Call, at fsmlog.Place
 	})
 }
 
-// pointsOf returns the points of the call that a plan interrupts, unless a machine does not get that far.
+// pointsOf returns the points of the call that a plan interrupts. ok is false if the machine fails before the end of
+// that call.
 func (rn *runner) pointsOf(p check.Plan, s script) (seen session.Interruption, ok bool) {
 	p.At = session.Point{}
 	if run := rn.play(s, p.UntilFault(session.Observe)); run.Done == len(run.ops) {
@@ -266,7 +289,7 @@ func (rn *runner) pointsOf(p check.Plan, s script) (seen session.Interruption, o
 	return seen, false
 }
 
-// tryFault runs one fault, and reports whether it could be judged.
+// tryFault runs one fault, reports its findings, and returns whether it could be judged.
 func (in injector) tryFault(t faultpool.Trial) (isJudged bool) {
 	c := in.planOf(t).Check()
 	if !c.Fits(t.Script) || t.Script.Commands() == 0 {
@@ -275,18 +298,21 @@ func (in injector) tryFault(t faultpool.Trial) (isJudged bool) {
 
 	isJudged, hasOtherStart := in.tryCheck(t, c)
 
-	// Another program's line must not use up the budget of faults, so it only adds clean restarts.
+	// If the server may or may not set NoSnapshotRestoreOnStart, the other value is tried too. A line that seems to
+	// belong to another program must not use up the budget of faults, so it adds only clean restarts.
 	if hasOtherStart && in.triesBothStarts() && in.skipsRestore() {
 		isOtherJudged, _ := in.tryCheck(t, c.OtherStart())
 		isJudged = isJudged || isOtherJudged
 	}
+
+	// A search reports only one disk error, so further failing writes would be wasted.
 	if in.ledger.knows(defectKey{check: check.DiskError.Name}) {
 		in.pool.EndFailingWrites()
 	}
 	return isJudged
 }
 
-// tryCheck is try for one value of NoSnapshotRestoreOnStart. It also reports whether that value mattered.
+// tryCheck is tryFault for one value of NoSnapshotRestoreOnStart. It also reports whether that value has mattered.
 func (in injector) tryCheck(t faultpool.Trial, c *check.Check) (isJudged, hasOtherStart bool) {
 	in.withLog(t.Log, func() {
 		base, other := in.runsOf(c, t.Script, nil)
@@ -297,6 +323,7 @@ func (in injector) tryCheck(t faultpool.Trial, c *check.Check) (isJudged, hasOth
 		in.noteMapping(other)
 		in.reportAll(found)
 
+		// After a kill without a finding, the changes of the recovery become points for a second kill.
 		if other.unjudged == policy.FailsWhenClean {
 			in.recheck(t.Script)
 		} else if seen := other.Interruptions; len(found) == 0 && len(seen) == 2 && !seen[1].IsFault() {
@@ -306,7 +333,7 @@ func (in injector) tryCheck(t faultpool.Trial, c *check.Check) (isJudged, hasOth
 	return isJudged, hasOtherStart
 }
 
-// countFaults enters the faults of a trial's run into the tally, if it was judged.
+// countFaults adds the faults of a trial's run to the tally, if the run was judged.
 func (in injector) countFaults(t faultpool.Trial, run *runResult) {
 	s := in.search
 	s.mu.Lock()
@@ -331,7 +358,8 @@ func (in injector) countFaults(t faultpool.Trial, run *runResult) {
 	}
 }
 
-// recheck gives a script to the other checks, which may never have restarted at the place of its fault.
+// recheck gives a script to the other checks after a clean restart has failed at the position of its fault. Those
+// checks may never have restarted there.
 func (in injector) recheck(s script) {
 	if in.rechecks++; in.rechecks > maxRechecks {
 		return
@@ -342,6 +370,7 @@ func (in injector) recheck(s script) {
 	in.host.Stop()
 	if plain := in.play(s, check.Uninterrupted); plain.failure == nil {
 		in.runStages(s, plain)
-		in.runCheck(check.TwoRestarts, fsmlog.Placed(s.Entries, fsmlog.Places{Snapshot: len(s.Entries), Lagging: s.Late}), nil)
+		restarts := fsmlog.Places{Snapshot: len(s.Entries), Lagging: s.Late}
+		in.runCheck(check.TwoRestarts, fsmlog.Placed(s.Entries, restarts), nil)
 	}
 }

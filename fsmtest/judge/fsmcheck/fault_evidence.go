@@ -12,10 +12,14 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
+// A finding after a kill or a failing write need not be caused by that fault, or by the user's code. A clean restart
+// may show it too, or the kill may have hit a test's fake or a database's own Open. This file makes the control runs
+// that rule such causes out, and lets package policy lower the severity accordingly.
+
 // hasFault reports whether the process was killed in the run, or a write has failed.
 func (r *runResult) hasFault() bool { return len(r.Interruptions) > 0 && r.Interruptions[0].IsFault() }
 
-// failsWrite reports whether the run is meant to fail one.
+// failsWrite reports whether the run is meant to fail a write.
 func (r *runResult) failsWrite() bool {
 	return slices.ContainsFunc(r.ops, func(op session.Op) bool {
 		interrupt, _ := op.(session.Interrupt)
@@ -32,6 +36,7 @@ func (c *comparison) blameFault(found []*finding) []*finding {
 		c.locateWrite()
 	}
 
+	// All findings share the control runs, and each run is made only if the policy asks for it.
 	controls, repairs := sync.OnceValue(c.runControls), sync.OnceValue(c.restoreRepairs)
 	uncut := sync.OnceValue(c.runUncut)
 	for _, f := range found {
@@ -41,7 +46,9 @@ func (c *comparison) blameFault(found []*finding) []*finding {
 			policy.StoreFailsToOpen: func() bool { return f.failsToStart() && c.other.hasInterruption(opensStore) },
 			policy.FailsWhenClean:   func() bool { return controls().fails },
 			policy.DiffersWhenClean: func() bool { return slices.ContainsFunc(controls().found, f.matches) },
-			policy.DeniedInRecovery: func() bool { return !slices.Contains(controls().denied, c.other.DeniedAfterInit) },
+			policy.DeniedInRecovery: func() bool {
+				return !slices.Contains(controls().denied, c.other.DeniedAfterInit)
+			},
 
 			policy.OpensStore:     func() bool { return c.other.hasInterruption(opensStore) },
 			policy.Inconclusive:   f.isInconclusive,
@@ -64,7 +71,7 @@ func (c *comparison) blameFault(found []*finding) []*finding {
 	return slices.DeleteFunc(found, func(f *finding) bool { return f.severity == policy.None })
 }
 
-// unjudgedFaults has the clause of the verdict for each fact that leaves a fault unjudged.
+// unjudgedFaults has, for each fact that leaves a fault unjudged, the reason that the verdict gives.
 var unjudgedFaults = map[policy.Fact]string{
 	policy.InTestFile:       "a test file made the change",
 	policy.StoreFailsToOpen: "the store itself does not open after a fault in its Open",
@@ -72,7 +79,7 @@ var unjudgedFaults = map[policy.Fact]string{
 	policy.DeniedInRecovery: "the sandbox denied an action of the recovery",
 }
 
-// whyFaultOnlyWarns has finding.excuse for each fact that leaves only a warning.
+// whyFaultOnlyWarns has, for each fact that limits a finding to a warning, the sentence that the report gives.
 var whyFaultOnlyWarns = map[policy.Fact]string{
 	policy.OpensStore:   "The store was in its own Open, so this may be a defect of the store.",
 	policy.Inconclusive: "This only warns, since the machine may be waiting, or unreadable only to Lockstep.",
@@ -85,8 +92,10 @@ var whyFaultOnlyWarns = map[policy.Fact]string{
 		"server. To make this a violation, let it only close the machine.",
 }
 
-// faultCeiling returns the worst severity of f, and notes the excuse that has limited it.
+// faultCeiling returns the worst severity that f may have, given the facts that can excuse a finding after a fault. It
+// records the deciding fact in f, or in the run if the fault stays unjudged.
 func (c *comparison) faultCeiling(f *finding, excuses evidence) policy.Severity {
+	// The policy stops at the first rule that matches, so the last fact that it finds true has decided.
 	var decisive policy.Fact
 	for fact, holds := range excuses {
 		excuses[fact] = func() bool {
@@ -99,7 +108,10 @@ func (c *comparison) faultCeiling(f *finding, excuses evidence) policy.Severity 
 	worst := c.classify(policy.Fault, f.facts(), excuses)
 
 	f.whyOnlyWarns = whyFaultOnlyWarns[decisive]
-	if decisive == policy.NeedsCutInStore { // the store's defect must not stand for one of the user's
+
+	// A check with IsOneDefect has only one report. A defect of the store must not take the place of a defect of the
+	// user's.
+	if decisive == policy.NeedsCutInStore {
 		ofStore := *f.check
 		ofStore.IsOneDefect = false
 		f.check = &ofStore
@@ -119,11 +131,13 @@ func opensStore(seen session.Interruption) bool { return seen.Place.OpensStore }
 
 func cutsStore(seen session.Interruption) bool { return seen.IsCut && seen.Place.InStore }
 
+// failsToStart reports whether f is a failure of the constructor or of Restore.
 func (f *finding) failsToStart() bool {
 	return f.failure != nil && (f.failure.Op == protocol.New || f.failure.Op == protocol.Restore)
 }
 
-// isInconclusive is policy.Inconclusive.
+// isInconclusive reports whether f is a failure that a correct machine may have after a fault. A hang without a
+// deadlock may be a wait for a lock to expire, and a state may be unreadable only to the judge.
 func (f *finding) isInconclusive() bool {
 	failed := f.failure
 	if failed.HasHung() {
@@ -132,22 +146,26 @@ func (f *finding) isInconclusive() bool {
 	return failed.Is(session.Unreadable, session.OutOfMemory) || failed != nil && failed.Op == protocol.Capture
 }
 
-// locateWrite adds its place to the failed write. Only a process whose call is held can tell that.
+// locateWrite adds the user's source lines to the failed write of the other run. A stack can be read only while the
+// sandbox holds the call, so it repeats the run with a kill at the same point.
 func (c *comparison) locateWrite() {
 	if killed := c.play(c.script, c.check.Plan.UntilFault(session.Kill)); killed.hasFault() {
 		c.other.Interruptions[0].Place = killed.Interruptions[0].Place
 	}
 }
 
-// controlOutcome is the outcome of runs that replace the other run of a comparison.
+// controlOutcome is the outcome of control runs, each of which is compared with the base run in place of the other run.
 type controlOutcome struct {
 	found []*finding
-	// fails is set after a failure or a violation, either of which ends a comparison early.
+	// fails is set if a run has failed, or has a finding of the check's worst severity. Either ends a comparison early,
+	// so found may be incomplete.
 	fails bool
-	// denied has the values of DeniedAfterInit with which the machine works.
+	// denied has the actions that the sandbox has denied after initialization, in the base run and in the control runs.
+	// It includes "".
 	denied []string
 }
 
+// runInstead compares each of the runs with the base run, until one fails.
 func (c *comparison) runInstead(runs ...*check.Run) (out controlOutcome) {
 	out.denied = []string{"", c.base.DeniedAfterInit}
 	for _, r := range runs {
@@ -156,7 +174,7 @@ func (c *comparison) runInstead(runs ...*check.Run) (out controlOutcome) {
 		out.found = append(out.found, instead.collect()...)
 		out.denied = append(out.denied, run.DeniedAfterInit)
 
-		hasFailed := !run.isComplete() || run.failure != nil && c.base.failure == nil
+		hasFailed := !run.isComplete() || (run.failure != nil && c.base.failure == nil)
 		isWorst := func(f *finding) bool { return f.severity == c.ceiling() }
 		if out.fails = hasFailed || slices.ContainsFunc(out.found, isWorst); out.fails {
 			break
@@ -165,24 +183,28 @@ func (c *comparison) runInstead(runs ...*check.Run) (out controlOutcome) {
 	return out
 }
 
+// runControls repeats the other run without its fault. A kill becomes a clean stop before or after the interrupted
+// call.
 func (c *comparison) runControls() controlOutcome { return c.runInstead(c.check.Plan.Controls()...) }
 
-// runUncut repeats the fault without its cut, so that no part of the write happens.
+// runUncut repeats the fault without cutting its write, so that no part of the write is stored.
 func (c *comparison) runUncut() controlOutcome {
 	p := *c.check.Plan
 	p.PageEnd = 0
 	return c.runInstead(p.Check().Other)
 }
 
-// restoreRepairs is policy.RestoreRepairs.
+// restoreRepairs reports whether the finding needs a start that skips Restore, and vanishes if the start restores the
+// snapshot.
 func (c *comparison) restoreRepairs() bool {
 	return c.check.SkipsRestore() && dependsOnSkipOption(c.check, c.other) && !c.otherStartFails()
 }
 
-// removalInCleanup returns a sentence that names the evidence for policy.CleanupRemovesFiles, or "". A store also
-// removes files as it closes, and a server its lock file. So the removal must be at a line of a test file, or leave the
-// machine as new.
+// removalInCleanup returns a sentence that names a removal of the machine's files by a cleanup of lockstepFSM, or "". A
+// store also removes files as it closes, and a server removes its lock file. So a removal counts only if a line of a
+// test file makes it, or if a clean restart leaves the machine as new.
 func (c *comparison) removalInCleanup() string {
+	// A kill at the zero point lists all changes of the cleanups. A kill at one of them shows its source line.
 	killAt := func(at session.Point) session.Interruption {
 		return append(c.play(c.script, check.InCleanup(at)).Interruptions, session.Interruption{})[0]
 	}
@@ -208,5 +230,6 @@ func (rn *runner) restartsAsNew(s script) bool {
 	s.Cut = len(s.Entries)
 	state := rn.play(s, check.AtCut(session.Restart{})).Cut
 	isLeft := func(d image.Difference) bool { return !rn.noise.has(d) }
-	return state != nil && !slices.ContainsFunc(image.Distinct(rn.emptyState.Image, state), isLeft) && !rn.restartsWithData(s)
+	return state != nil && !slices.ContainsFunc(image.Distinct(rn.emptyState.Image, state), isLeft) &&
+		!rn.restartsWithData(s)
 }

@@ -12,21 +12,23 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// A write is cut only at the end of a page. Records of 40 bytes need a hundred entries to get there, and few logs have
-// so many. So a log that appends to such a journal is repeated until its records cross the ends of several pages.
+// A kill or a full disk cuts a write short only at the end of a page. A machine that appends records of 40 bytes to a
+// journal needs a hundred entries to get there, and few logs have so many. So this file finds such journals, and
+// repeats the commands of a log until the records cross the ends of several pages. Those writes become faults to
+// inject.
 
 const (
-	// maxJournals limits the files for which a search repeats a log. A machine may name them at random.
+	// maxJournals limits the files for which a search repeats a log. A machine may give its files random names.
 	maxJournals = 4
 	// minMovingCalls is the number of calls that must write at a new offset of a file that does not grow. It tells a
 	// preallocated journal from a header, or from two slots that take turns.
 	minMovingCalls = 4
-	// enoughCrossings ends the repetition. Crossings mostly cut their records at different bytes, and a start may
-	// survive one cut but not another.
+	// enoughCrossings is the number of writes across a page's end after which the repetition ends. Each crossing tends
+	// to cut its record at another byte, and a start may survive one cut but not another.
 	enoughCrossings = 8
 )
 
-// repeatedLengths has the lengths that are tried in turn.
+// repeatedLengths has the numbers of entries to which a log is extended, in the order in which they are tried.
 var repeatedLengths = []int{maxEntriesBeforeFault / 16, maxEntriesBeforeFault / 4, maxEntriesBeforeFault}
 
 // uncutJournals returns the files to which some calls have added small records without crossing the end of a page.
@@ -38,6 +40,7 @@ func uncutJournals(calls []session.Interruption) (files []string) {
 	isWritten := map[place]bool{}
 	movingCalls := map[string]int{}
 
+	// A journal is a file that is appended to, or that many calls write at new offsets.
 	for _, seen := range calls {
 		hasMoved := map[string]bool{}
 		for _, w := range seen.SmallWrites {
@@ -54,6 +57,7 @@ func uncutJournals(calls []session.Interruption) (files []string) {
 		}
 	}
 
+	// A file in which a write has crossed the end of a page needs no repetition.
 	for _, seen := range calls {
 		for _, w := range seen.LongWrites {
 			files = slices.DeleteFunc(files, func(file string) bool { return file == w.File })
@@ -62,8 +66,8 @@ func uncutJournals(calls []session.Interruption) (files []string) {
 	return files
 }
 
-// addJournals records the result of uncutJournals, and returns the files for which a log is to be repeated. A replay
-// gets none, so that its result stays the same.
+// addJournals records the result of uncutJournals, and returns the new files for which a log is to be repeated. A
+// replay gets none, so that its result stays the same.
 func (fs *faults) addJournals(files []string) (added []string) {
 	fs.search.mu.Lock()
 	defer fs.search.mu.Unlock()
@@ -79,16 +83,18 @@ func (fs *faults) addJournals(files []string) (added []string) {
 	return added
 }
 
-// journalCaveats names the journals in which no kill has cut a write. All jobs have ended.
+// journalCaveats names the journals in which no kill has cut a write. All workers have ended.
 func (fs *faults) journalCaveats() []string {
-	uncut := slices.DeleteFunc(slices.Sorted(maps.Keys(fs.journals)), func(file string) bool { return fs.cutFiles[file] })
+	isCut := func(file string) bool { return fs.cutFiles[file] }
+	uncut := slices.DeleteFunc(slices.Sorted(maps.Keys(fs.journals)), isCut)
 	if len(uncut) == 0 || len(fs.search.ledger.violations) > 0 {
 		return nil
 	}
 	return []string{"no write to " + listOf(uncut) + " was cut short"}
 }
 
-// listRepeated repeats the entries of a log, and enters the cuts in some journals into the pool.
+// listRepeated extends a log by repeating its commands, and adds to the pool each write to one of the journals that
+// then crosses the end of a page.
 func (in injector) listRepeated(log *faultpool.Log, journals []string) {
 	crossings := map[string]int{}
 	needsMore := func(file string) bool { return crossings[file] < enoughCrossings }
@@ -112,7 +118,8 @@ func (in injector) listRepeated(log *faultpool.Log, journals []string) {
 			}
 		}
 
-		// The next log would take four times as long, and its trials come on top.
+		// The next log would take four times as long, and its faults come on top. So a log may take only 1/share of the
+		// search.
 		const share = 32
 		isTooSlow := in.options.Duration > 0 && time.Since(began) > in.options.Duration/share
 		if !isComplete || isTooSlow {
@@ -121,8 +128,8 @@ func (in injector) listRepeated(log *faultpool.Log, journals []string) {
 	}
 }
 
-// callsOfRepeated returns what each entry of a repeated log has done. The machine may refuse a repeat in any way, or
-// wait for its server. The calls before that still count.
+// callsOfRepeated returns the changes of files that each entry of a repeated log has made. The machine may fail at a
+// repeated command in any way, or wait for its server. isComplete is then false, and the earlier calls still count.
 func (in injector) callsOfRepeated(long *faultpool.Log) (calls []session.Interruption, isComplete bool) {
 	var run *runResult
 	in.withLog(long, func() {
@@ -140,7 +147,7 @@ func (in injector) callsOfRepeated(long *faultpool.Log) (calls []session.Interru
 	return run.Interruptions, true
 }
 
-// repeatedLog returns a log of n entries, in which the commands of another follow again and again.
+// repeatedLog returns a log that is extended to n entries by repeating its commands in order.
 func repeatedLog(log *faultpool.Log, n int) *faultpool.Log {
 	long := &faultpool.Log{Name: log.Name, Clock: log.Clock, Kinds: slices.Clone(log.Kinds)}
 	long.Entries = slices.Clone(log.Entries)

@@ -11,16 +11,19 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 )
 
-// This file has what the finding of a fault needs beyond confirm.go and story.go.
+// This file shrinks and describes a finding that needs a kill or a failing write, beyond what confirm.go and story.go
+// do for any finding. The finding's plan says which call the fault interrupts, and at which point: for example, before
+// its third write.
 
-// withPlan returns a finding to repeat with another plan.
+// withPlan returns a copy of f whose check has another plan, for judge.repeat.
 func (f finding) withPlan(p check.Plan) *finding {
 	f.check = p.Check()
 	return &f
 }
 
-// repeatShorter is like repeat, for a script with fewer entries. A call may then make fewer changes, so the point of a
-// fault may also keep its distance from the last of them, or its share.
+// repeatShorter is like repeat, for a script with fewer entries. The interrupted call may then change fewer files, so
+// the fault's point may have moved. If the old point shows nothing, it tries the point at the same distance from the
+// call's last change, and the point at the same fraction of the changes.
 func (j *judge) repeatShorter(f *finding, s script) *finding {
 	next := j.repeat(f, s)
 	if next != nil || f.check.Plan == nil || f.check.Plan.At.Nth <= 1 || !f.check.Fits(s) {
@@ -72,12 +75,12 @@ func (j *judge) simplifyFault(f *finding, until time.Time) *finding {
 	return f
 }
 
-// warnUnconfirmed enters the finding of a fault that has not recurred. Its moment may be one inside a store, which the
-// user can neither repeat nor fix, so after a kill it only warns. After a failed write, that warning would be
-// the check's only report, so the search is undecided instead.
+// warnUnconfirmed records the finding of a fault that has not recurred. The fault may have hit a moment inside a store
+// that the user can neither repeat nor fix, so after a kill the finding only warns. After a failed write, such a
+// warning would use up the check's only report, so the search is undecided instead.
 func (j *judge) warnUnconfirmed(f *finding) {
 	switch {
-	case len(j.ledger.unreported([]*finding{f})) == 0: // another job was faster
+	case len(j.ledger.unreported([]*finding{f})) == 0: // another worker was faster
 	case isViolation(f) && !f.check.IsOneDefect:
 		f.severity = policy.Warning
 		f.whyOnlyWarns = "This did not recur, so it depends on the timing of goroutines."
@@ -87,8 +90,8 @@ func (j *judge) warnUnconfirmed(f *finding) {
 	}
 }
 
-// shownReply returns the reply to an entry in the story of f, or nil. It is that of the base run, except from a fault
-// on: an interrupted call has none.
+// shownReply returns the reply that the story of f shows for an entry, or nil. It is the reply of the base run up to
+// the fault, and that of the other run from there on. So an interrupted call shows no reply.
 func (f *finding) shownReply(at int) *image.Image {
 	run := f.base
 	if p := f.check.Plan; p != nil && f.otherOutcomeAt(at) == "" {
@@ -115,6 +118,7 @@ func (f *finding) faultClause() string {
 	return clause + ", "
 }
 
+// faultAdvice returns the advice for a finding after a fault. For a warning, it also says why that is no violation.
 func (f *finding) faultAdvice() []string {
 	advice := []string{f.check.Advice}
 	if f.other.Interruptions[0].IsCut {

@@ -10,19 +10,27 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
+// A field difference is a field that differs in memory between the two runs of a check, while no reply or snapshot
+// shows it. The user accepts it by the field's declaration and the shape of the difference, as in "//lockstep:accept
+// Restore: lost Gate.scans". This file derives the declaration and the shape, and matches them with such directives.
+
 // memoryField describes a difference in memory, outside of databases and package variables.
 type memoryField struct {
-	// name is its declaration.
+	// name is the field's declaration, such as "Gate.scans".
 	name string
-	// shape is the narrowest that describes it. A directive with any of fits accepts it.
-	shape, acceptedBy accept.Shapes
-	// isData is set unless it is a number, a flag or a time that snapshots are not known to hold.
+	// shape is the narrowest shape that describes the difference.
+	shape accept.Shapes
+	// acceptedBy has all shapes with which a directive accepts the difference.
+	acceptedBy accept.Shapes
+	// isData is false for a number, a flag or a time that snapshots are not known to hold. Such a field is often a
+	// statistic.
 	isData bool
 }
 
-// isAftereffect reports whether a difference with these memoryField.fits has followed another, and so has its shape by
-// chance. After a lost cache, a count of hits may be lower, higher or zero, and each seed would need other lines.
-func isAftereffect(fits accept.Shapes) bool { return fits&accept.Wide == accept.Wide }
+// isAftereffect reports whether a difference with these memoryField.acceptedBy is the effect of an earlier difference
+// in its run. Its shape is then a matter of chance, so any shape of accept.Wide accepts it. For example, after a lost
+// cache, a count of hits may be lower, higher or zero, and each seed would need another directive.
+func isAftereffect(acceptedBy accept.Shapes) bool { return acceptedBy&accept.Wide == accept.Wide }
 
 // fieldOf describes a difference between two machines, of which the first is the original.
 func fieldOf(d image.Difference) memoryField {
@@ -35,7 +43,8 @@ func fieldOf(d image.Difference) memoryField {
 	return fieldWith(accept.Changed, d)
 }
 
-// fieldWith describes a difference that has a shape, and perhaps a narrower one.
+// fieldWith describes a difference that has the shape wide. It narrows that to Order or Empty where one of those
+// applies.
 func fieldWith(wide accept.Shapes, d image.Difference) memoryField {
 	f := memoryField{name: accept.In("", cmp.Or(d.Declared, PathText(""))).Subject, shape: wide}
 	if change := d.Change(); change.IsOrder {
@@ -62,12 +71,13 @@ func MemoryNameOf(c accept.Check, d image.Difference) accept.Finding {
 	return accept.Finding{Check: c, Subject: f.name, Shapes: f.acceptedBy}
 }
 
-// fieldAt describes a difference of the comparison.
+// fieldAt describes a difference in the memory of the comparison's two runs. The shape depends on what the check
+// compares.
 func (c *comparison) fieldAt(at comparedPart, d image.Difference) (f memoryField) {
 	switch {
 	case c.check.Stage != check.Snapshots:
 		f = fieldOfTwins(d)
-	case at == inMemoryAtEnd && c.cutDiffers:
+	case at == inMemoryAtEnd && c.cutDiffers: // an aftereffect
 		f = fieldWith(accept.Changed, d)
 		f.acceptedBy |= accept.Wide
 	case c.check.Overwrites:
@@ -81,7 +91,8 @@ func (c *comparison) fieldAt(at comparedPart, d image.Difference) (f memoryField
 	return f
 }
 
-// followsFromCut reports whether a difference in the final memory lies where values have differed at the cut.
+// followsFromCut reports whether f is a difference in the final memory inside an area whose values have already
+// differed at the snapshot. It then needs no report of its own.
 func (c *comparison) followsFromCut(f *finding) bool {
 	isCause := func(g *finding) bool {
 		isAround := len(g.area) <= len(f.area) && areNested(g.area, f.area)
@@ -90,8 +101,9 @@ func (c *comparison) followsFromCut(f *finding) bool {
 	return c.check.Stage == check.Snapshots && f.where == inMemoryAtEnd && slices.ContainsFunc(c.suspects, isCause)
 }
 
-// isCoveredBy reports whether some lines with shapes cover f, or its cause. The table and the owner's directives are
-// asked alike, so pasting the former accepts all that it has accounted for.
+// isCoveredBy reports whether covers accepts f by a name with shapes, for the check of f or for a check whose defect
+// would cause f. Both the table of fields and the user's directives are asked through this function. So the directives
+// that the table prints accept every difference that the table has accounted for.
 func (f *finding) isCoveredBy(covers func(accept.Finding) bool) bool {
 	if f.field.name == "" {
 		return false
@@ -101,9 +113,10 @@ func (f *finding) isCoveredBy(covers func(accept.Finding) bool) bool {
 	return slices.ContainsFunc(append([]accept.Check{own}, policy.Causes(own)...), func(c accept.Check) bool {
 		name := accept.Finding{Check: c, Subject: f.field.name, Shapes: f.field.acceptedBy}
 		switch {
-		case f.severity == policy.Warning: // the owner knows that the field differs
+		case f.severity == policy.Warning: // any directive shows that the user knows of the field
 			name.Shapes = accept.AnyShape
-		case c == accept.Repetition || c == accept.LateWrite: // by chance, it has any shape in other checks
+		// A nondeterministic field can have any shape in another check.
+		case c == accept.Repetition || c == accept.LateWrite:
 			name.Shapes = accept.Changed | f.field.shape&accept.Order
 		}
 		return covers(name)

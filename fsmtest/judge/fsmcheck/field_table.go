@@ -10,34 +10,42 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// fieldTable has the differences that only memory has shown. A cache and a lost index look alike there, so the owner decides.
+// fieldTable has the field differences of a search: the fields that have differed in memory, while no reply or snapshot
+// has shown it. A harmless cache and a lost index look alike there. So the search prints a table with a row for each
+// field, and the user fixes the field or pastes the //lockstep:accept directives of its row.
 type fieldTable []*tableEntry
 
-// tableEntry is a field that has differed with one shape in one check. Those of a field make one row.
+// tableEntry is a field that has differed with one shape, such as "lost", in one check. All entries of a field make one
+// row of the printed table.
 type tableEntry struct {
+	// acceptName has the check, the field and the shape, as the directive for this entry names them.
 	acceptName accept.Finding
 	check      *check.Check
-	// acceptedBy is as in memoryField.
+	// acceptedBy has all shapes with which a directive accepts the difference.
 	acceptedBy accept.Shapes
-	isScalar   bool
-	// areas has all paths at which it was seen.
-	areas   []string
+	// isScalar is set for a number, a flag or a time that snapshots are not known to hold.
+	isScalar bool
+	// areas has all paths, without keys, at which the field has differed.
+	areas []string
+	// example is the report of the first log that has shown the difference.
 	example *Violation
 }
 
 func newTableEntry(f *finding, example *Violation) *tableEntry {
-	return &tableEntry{acceptName: f.acceptName(), check: f.check, acceptedBy: f.field.acceptedBy, isScalar: !f.field.isData,
-		areas: []string{f.area}, example: example}
+	return &tableEntry{acceptName: f.acceptName(), check: f.check, acceptedBy: f.field.acceptedBy,
+		isScalar: !f.field.isData, areas: []string{f.area}, example: example}
 }
 
 func (t fieldTable) has(field string) bool {
 	return slices.ContainsFunc(t, func(e *tableEntry) bool { return e.acceptName.Subject == field })
 }
 
-// accountsFor reports whether the table's lines would accept f, and then notes its path.
+// accountsFor reports whether the table's directives would accept f. If so, it adds the area of a field difference to
+// the entry that covers it.
 func (t fieldTable) accountsFor(f *finding) bool {
 	return f.isCoveredBy(func(name accept.Finding) bool {
-		// The line for an aftereffect may yet give way to one with another shape.
+		// The directive for an aftereffect may later be replaced by one with another shape (see directivesOf). So it
+		// covers only other aftereffects.
 		i := slices.IndexFunc(t, func(e *tableEntry) bool {
 			return e.acceptName.Covers(name) && (!isAftereffect(e.acceptedBy) || isAftereffect(name.Shapes))
 		})
@@ -48,12 +56,14 @@ func (t fieldTable) accountsFor(f *finding) bool {
 	})
 }
 
-// rows returns a violation for each field. It leaves out the entries that belong to one of the reports.
+// rows returns the rows of the printed table, as one violation for each field. It leaves out the entries that one of
+// the reports absorbs.
 func (t fieldTable) rows(reports []*report) (rows []*Violation) {
 	t = slices.DeleteFunc(slices.Clone(t), func(e *tableEntry) bool {
 		return slices.ContainsFunc(reports, func(r *report) bool { return r.absorbs(e) })
 	})
 
+	// The first entry of a field supplies the example for its row.
 	var first fieldTable
 	for _, e := range t {
 		if !first.has(e.acceptName.Subject) {
@@ -84,12 +94,16 @@ func (t fieldTable) areasOf(field string) (areas []string) {
 	return areas
 }
 
-// directivesOf returns the names of a field in all checks, and the first of the user's lines whose source it depends on.
+// directivesOf returns the names that accept a field in all checks. source is the first of the user's lines that reads
+// a clock or the like on which the field depends, or "".
 func (t fieldTable) directivesOf(field string) (names []accept.Finding, source string) {
 	for _, e := range t {
+		// An aftereffect needs no directive of its own if the directive for another entry of this field and check
+		// accepts it.
 		replaces := func(other *tableEntry) bool {
 			isAlike := other.acceptName.Check == e.acceptName.Check && other.acceptName.Subject == field
-			return isAlike && isAftereffect(e.acceptedBy) && !isAftereffect(other.acceptedBy) && e.acceptedBy&other.acceptName.Shapes != 0
+			return isAlike && isAftereffect(e.acceptedBy) && !isAftereffect(other.acceptedBy) &&
+				e.acceptedBy&other.acceptName.Shapes != 0
 		}
 		if e.acceptName.Subject == field && !slices.ContainsFunc(t, replaces) {
 			names = accept.Union(names, e.acceptName)
@@ -99,10 +113,11 @@ func (t fieldTable) directivesOf(field string) (names []accept.Finding, source s
 	return names, source
 }
 
-// headlineOf returns the sentence that an entry shares with the others of its cause. Scripts match both forms.
+// headlineOf returns the headline of an entry, which lists the areas of all similar entries. All scalars share one
+// headline, and other entries share that of their check. Users' scripts may match either form.
 func (t fieldTable) headlineOf(e *tableEntry) string {
 	group := slices.DeleteFunc(slices.Clone(t), func(other *tableEntry) bool {
-		return other.isScalar != e.isScalar || !e.isScalar && other.check.Headline != e.check.Headline
+		return other.isScalar != e.isScalar || (!e.isScalar && other.check.Headline != e.check.Headline)
 	})
 	var areas []string
 	for _, other := range group {

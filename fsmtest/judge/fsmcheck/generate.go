@@ -10,19 +10,26 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 )
 
+// Running all checks on an entry costs dozens of runs, so the search does not judge every generated entry. A walk
+// (package walk) applies generated entries once, without checks, and proposes the logs that reach new code or fail.
+// This file turns those proposals into jobs. The frontier holds what all walks have reached.
+
 const (
-	// maxLostGenerated is the number of lost generated logs after which they become rare. Each hang may take many seconds.
+	// maxLostGenerated is the number of generated logs that may be lost, as by a hang, plus one for each ten judged
+	// logs. Beyond that, no generated log begins, since each hang may take many seconds.
 	maxLostGenerated = 3
-	// slowShare says that a machine is slow if all checks of a log take more than one in so many parts of the search.
+	// slowShare defines a slow machine: the checks of its quickest log take more than 1/slowShare of the search's time.
 	slowShare = 40
 )
 
 // generatedLogs is the source of the logs that walks propose.
 type generatedLogs struct {
 	search *search
-	// judged counts its logs that have met their checks, and lost those that could not. Stats.Lost omits the latter.
-	judged, lost int
-	// quickestChecks is the least time in which any log has met all checks.
+	// judged counts the generated logs whose checks have finished.
+	judged int
+	// lost counts the generated logs that could not be judged. Stats.Lost omits them.
+	lost int
+	// quickestChecks is the shortest time that any log has needed for all checks.
 	quickestChecks time.Duration
 }
 
@@ -32,7 +39,7 @@ func (g *generatedLogs) isReady() bool {
 	return s.options.hasWalks() && hasLogs && g.lost <= maxLostGenerated+s.tally.stats.Judged/10
 }
 
-// next returns a job without a log. propose completes it, and corrects its steps.
+// next returns a job without a log, and an estimate of its steps. propose adds the log, and corrects the steps.
 func (g *generatedLogs) next() (j job, steps int, ok bool) {
 	number := g.search.schedule.JobsBegun(schedule.Generated)
 	return job{source: schedule.Generated, number: number, name: "a generated log"}, walk.UsualSteps, true
@@ -45,11 +52,11 @@ func (g *generatedLogs) run(j *judge, next job) error {
 		return err
 	}
 
-	defer x.Earn(time.Now())
+	defer x.Earn(time.Now()) // the time of the checks earns time for further walks
 	return j.judgeLog()
 }
 
-// propose walks, and then completes a runner's job with a log. That may be empty.
+// propose runs walks, and then sets the log of the runner's current job to the best proposal. That log may be empty.
 func (g *generatedLogs) propose(rn *runner, x *walk.Explorer, random *rand.Rand) error {
 	s := g.search
 	x.Explore(random)
@@ -71,27 +78,31 @@ func (g *generatedLogs) propose(rn *runner, x *walk.Explorer, random *rand.Rand)
 	return rn.ctx.Err()
 }
 
-// needsKinds is schedule.State.NeedsKinds. The caller holds the lock.
+// needsKinds reports whether too few kinds of command have succeeded in judged logs, while walks have found further
+// kinds. The caller holds the lock.
 func (g *generatedLogs) needsKinds() bool {
 	return g.search.tally.hasTooFewKinds() && g.search.frontier.OwesKind()
 }
 
-// isSlow reports whether the search has time to take only a few logs to all checks. A search with Options.Steps never
-// asks the clock. The caller holds the lock.
+// isSlow reports whether the search has time to run all checks on only a few logs. A search with Options.Steps must be
+// repeatable, so it is never slow. The caller holds the lock.
 func (g *generatedLogs) isSlow() bool {
 	o := g.search.options
 	return o.Steps == 0 && o.Duration > 0 && g.quickestChecks > o.Duration/slowShare
 }
 
-// noteFullChecks enters the time that all checks of a log have taken.
+// noteFullChecks records the time that all checks of a log have taken.
 func (g *generatedLogs) noteFullChecks(took time.Duration) {
 	g.search.update(func() { g.quickestChecks = min(cmp.Or(g.quickestChecks, took), took) })
 }
 
-// tolerateLoss makes a caveat of a lost log, unless the search has nothing else to judge. It reports whether it has. The
-// server may never send what has ended a generated log. The caller holds the lock.
+// tolerateLoss turns a lost generated log into a mere caveat, since the server may never send the entry that has ended
+// it. It reports whether it has done so: if the search has nothing else to judge, the loss must count. The caller holds
+// the lock.
 func (g *generatedLogs) tolerateLoss(j job, a *abandonment) bool {
 	s := g.search
+
+	// A walk has proposed this log for its failure, and other entries are known to work.
 	isExpected := j.proposal.IsFailure && s.frontier.HasWaypoints()
 	hasOtherLogs := s.tally.stats.Judged > 0 || len(s.inputs.Given) > 0 || s.given.awaitsRecording
 	if !isExpected && !hasOtherLogs {
@@ -112,7 +123,8 @@ func (g *generatedLogs) caveats() []string {
 	return g.search.frontier.Caveats()
 }
 
-// whyNotGenerated returns Result.NotGenerated. All jobs have ended.
+// whyNotGenerated says why a search with a generator has judged no generated entry, or returns "". All workers have
+// ended.
 func (g *generatedLogs) whyNotGenerated() string {
 	switch s := g.search; {
 	case !s.options.hasWalks(), !s.program.CanGenerate(), s.tally.hasGeneratedEntry, s.ledger.isDecided():
@@ -125,7 +137,8 @@ func (g *generatedLogs) whyNotGenerated() string {
 	return "each command was either one of the recorded ones, or could not be applied"
 }
 
-// suspectLogs is the source of the generated logs that are judged beyond the budget.
+// suspectLogs is the source of the few generated logs that are judged even after the budget is spent, because their
+// walk has seen something suspicious, such as a new read of the clock.
 type suspectLogs struct{ *generatedLogs }
 
 func (s suspectLogs) isReady() bool { return s.search.frontier.CanPromote() }
@@ -135,7 +148,7 @@ func (s suspectLogs) next() (j job, steps int, ok bool) {
 	return j, steps, s.search.frontier.Promote()
 }
 
-// ensureExplorer returns the runner's explorer, which it creates at first.
+// ensureExplorer returns the runner's explorer, which makes its walks. The first call creates it.
 func (rn *runner) ensureExplorer(judgesProperties bool) *walk.Explorer {
 	if rn.explorer == nil {
 		rn.explorer = walk.NewExplorer(walk.Config{Job: walker{rn}, Host: &rn.host,
@@ -146,7 +159,7 @@ func (rn *runner) ensureExplorer(judgesProperties bool) *walk.Explorer {
 	return rn.explorer
 }
 
-// walker is the walk.Job of a runner.
+// walker lets an explorer run its sessions on a runner. It implements walk.Job.
 type walker struct{ *runner }
 
 func (w walker) Begin(clock time.Time) *session.Session {
@@ -156,7 +169,8 @@ func (w walker) Begin(clock time.Time) *session.Session {
 	return w.beginSession(&runResult{covers: true})
 }
 
-// End loses no log: afterwards, the runner is abandoned only if the search cannot go on.
+// End ends the session of a walk. A walk has no log to lose, so the runner stays abandoned only if the search cannot go
+// on.
 func (w walker) End(s *session.Session, ops []session.Op, failure *session.Failure) {
 	w.endSession(&runResult{ops: ops, failure: failure}, s)
 	w.clearAbandoned()

@@ -12,13 +12,16 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
 )
 
-// givenLogs is the source of the recorded and saved logs. Stats.Reached counts those that it has supplied.
+// givenLogs is the source of the jobs for given logs: the logs that were recorded from the user's tests, or saved by an
+// earlier search. Stats.Reached counts the logs that it has handed out.
 type givenLogs struct {
 	search *search
-	// awaitsRecording is set until Options.Recording has delivered.
+	// awaitsRecording is set until Options.Recording has delivered its logs.
 	awaitsRecording bool
-	// lost counts the logs that could not be judged, and cut those that the end of the search has cut short.
-	lost, unfinished int
+	// lost counts the logs that could not be judged.
+	lost int
+	// unfinished counts the logs whose checks the end of the search has interrupted.
+	unfinished int
 }
 
 func (g *givenLogs) isReady() bool { return g.search.tally.stats.Reached < len(g.search.inputs.Given) }
@@ -33,14 +36,15 @@ func (g *givenLogs) next() (j job, steps int, ok bool) {
 		return j, j.scripts[0].Commands(), true
 	}
 
-	// A module's log meets few checks, and must leave steps for mixes.
+	// In a native run, the module's search has already judged the log, so it gets few checks. It therefore costs few
+	// steps, which leaves some for mixes.
 	const share, most = 4, 25
 	j.kind = check.ModuleLogs
 	j.scripts = j.scripts[len(j.scripts)-1:] // its snapshot has entries after it
 	return j, min(1+j.scripts[0].Commands()/share, most), true
 }
 
-// givenJob returns the job for a recorded or saved log.
+// givenJob returns the job for a recorded or saved log. Its scripts differ in the position of the snapshot.
 func givenJob(log fsmlog.Log, random *rand.Rand) job {
 	entries := fsmlog.EntriesOf(log)
 	j := job{name: log.Name, source: schedule.Given, clock: log.Clock,
@@ -49,7 +53,8 @@ func givenJob(log fsmlog.Log, random *rand.Rand) job {
 		j.scripts = append(j.scripts, fsmlog.Placed(entries, *p))
 	}
 
-	// A test usually ends in the state that it is about. A snapshot in the middle leaves entries for Persist to overlap.
+	// A test usually ends in the state that it is about, so one snapshot is at the end. Another in the middle leaves
+	// entries that can be applied concurrently with Persist.
 	j.scripts = append(j.scripts, fsmlog.SnapshotAt(entries, len(entries), random))
 	if len(entries) > 1 {
 		j.scripts = append(j.scripts, fsmlog.SnapshotAt(entries, 1+random.IntN(len(entries)-1), random))
@@ -71,10 +76,11 @@ func (g *givenLogs) caveats() []string {
 	return []string{fmt.Sprintf("%d of the recorded logs were not judged in time", left)}
 }
 
-// add enters recorded and saved logs. No job is running.
+// add adds recorded and saved logs to the search. No job is running.
 //
-// Those that the server may never send are only seeds for walks. So they take nothing from the budget of the others,
-// and cannot make the search undecided.
+// A log that the server may never send only becomes a starting point for walks, which generate entries. That is a stale
+// log, from an earlier version of the tests, or a log of the corpus with generated entries. So such a log takes nothing
+// from the budget of the others, and cannot make the search undecided.
 func (g *givenLogs) add(logs []fsmlog.Log) {
 	s := g.search
 	logs = slices.DeleteFunc(slices.Clone(logs), fsmlog.Log.LacksCommands)
@@ -92,7 +98,7 @@ func (g *givenLogs) add(logs []fsmlog.Log) {
 
 		isOfCorpus := log.Places == nil &&
 			slices.ContainsFunc(log.Entries, func(e fsmlog.Entry) bool { return e.IsGenerated })
-		if log.IsStale || isOfCorpus && s.options.hasWalks() {
+		if log.IsStale || (isOfCorpus && s.options.hasWalks()) {
 			s.frontier.AddSeed(log)
 		} else {
 			s.inputs.AddGiven(log)
@@ -101,8 +107,7 @@ func (g *givenLogs) add(logs []fsmlog.Log) {
 	s.tally.stats.Given = len(s.inputs.Given)
 }
 
-// takeRecording waits for Options.Recording, and enters its logs. It waits for the running jobs too, since an entry
-// must not cease to be generated while its finding is confirmed.
+// takeRecording waits for Options.Recording, and replaces the stale logs with its logs.
 func (g *givenLogs) takeRecording(ctx context.Context) {
 	s := g.search
 	var logs []fsmlog.Log
@@ -112,6 +117,8 @@ func (g *givenLogs) takeRecording(ctx context.Context) {
 		return
 	}
 
+	// Wait for the running jobs too. The recording may contain an entry that has counted as generated so far, and that
+	// must not change while a finding with the entry is confirmed.
 	s.running.Lock()
 	defer s.running.Unlock()
 	s.mu.Lock()

@@ -14,37 +14,49 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// Some code runs only in a large state: the second chunk of a snapshot, a full buffer, an eviction. So a search finds
-// commands that add an element to a collection, and applies thousands of them with other keys.
+// Some code runs only in a large state: the second chunk of a snapshot, a full buffer, an eviction. So one job of each
+// search finds commands that add an element to a collection, applies thousands of copies with other keys, and runs the
+// checks on the result.
 
 const (
-	// largestGrowth is above the usual sizes of chunks, up to 4096. A search of few steps grows less.
-	largestGrowth, growthPerStep = 4200, 11
-	// growthStep is the factor between the sizes that are tried, and quickRun the time up to which the next one is.
+	// largestGrowth is the number of copies in a large state. It is above the usual sizes of chunks, which are up to
+	// 4096.
+	largestGrowth = 4200
+	// growthPerStep limits the copies for each of Options.Steps, so that a short search grows less.
+	growthPerStep = 11
+	// growthStep is the factor between the sizes that are tried.
 	growthStep = 4
-	quickRun   = 500 * time.Millisecond
+	// quickRun is the longest that a run may take if the next size is still to be tried.
+	quickRun = 500 * time.Millisecond
 
-	// maxSeeds limits the commands that are tried, and maxGrowers those that grow a state.
-	maxSeeds, maxGrowers = 24, 4
-	// trialCopies is the number of commands by which a try shows that each adds an element.
+	// maxSeeds limits the commands that are tried.
+	maxSeeds = 24
+	// maxGrowers limits the commands that get a large state.
+	maxGrowers = 4
+	// trialCopies is the number of copies with which a command is tried, to see whether each copy adds an element.
 	trialCopies = 6
-	// longestTail limits the commands that meet the large state.
+	// longestTail limits the entries of the original log that follow the copies.
 	longestTail = 16
 )
 
-// growthSeed is a command that has succeeded, in its log.
+// growthSeed is a command that has succeeded in a judged log, and so may be able to grow the state.
 type growthSeed struct {
+	// entries is the whole log.
 	entries []entry
-	at      int
-	clock   time.Time
-	kind    string
-	// isGenerated is set if the log is generated.
+	// at is the position of the command in entries.
+	at int
+	// clock is the time at which the log's machine starts.
+	clock time.Time
+	// kind is the same for seeds with the same kind of command.
+	kind string
+	// isGenerated is set if the log comes from a walk.
 	isGenerated bool
 }
 
-// grower is a seed with the function that gives its nth copy.
+// grower is a seed with a way to copy its command.
 type grower struct {
 	growthSeed
+	// copyOf returns the data of the nth copy.
 	copyOf func(n int) []byte
 	// collections has the paths of the collections that the copies grow.
 	collections []string
@@ -76,8 +88,8 @@ func (ls *largeStates) caveats() []string {
 	return []string{"no large state was tried"}
 }
 
-// addSeeds keeps the earliest commands of each kind that have succeeded. One of a kind may be unable to grow anything,
-// so the logs take turns. The caller holds the lock.
+// addSeeds takes from a judged log the first successful command of each kind. One command of a kind may be unable to
+// grow anything, so the seeds of a kind come from different logs. The caller holds the lock.
 func (ls *largeStates) addSeeds(j job, s script, run *runResult) {
 	if ls.hasBegun {
 		return
@@ -99,8 +111,8 @@ func (ls *largeStates) addSeeds(j job, s script, run *runResult) {
 	}
 }
 
-// withSeed returns a new list with another seed, if there is room. The seeds of walks give way to the others,
-// whose findings need no generated entry.
+// withSeed returns a new list with the seed next added, if there is room. Seeds from generated logs give way to the
+// others, whose findings depend on fewer generated entries.
 func withSeed(seeds []growthSeed, next growthSeed) (kept []growthSeed) {
 	const perKind = 2
 	at := slices.IndexFunc(seeds, func(s growthSeed) bool { return s.isGenerated })
@@ -117,8 +129,8 @@ func withSeed(seeds []growthSeed, next growthSeed) (kept []growthSeed) {
 	return kept
 }
 
-// script returns the log of the seed with n copies of it, and a snapshot after those. They follow each other quickly,
-// so that nothing expires.
+// script returns the seed's log up to its command, then n copies, a snapshot, and up to tail later entries of the log.
+// The copies are a millisecond apart, so that nothing expires.
 func (g *grower) script(n, tail int) script {
 	entries := slices.Clone(g.entries[:g.at+1])
 	for i := range n {
@@ -139,7 +151,7 @@ func (g *grower) script(n, tail int) script {
 	return fsmlog.Placed(entries, fsmlog.Places{Snapshot: cut, Persist: cut + fsmlog.MaxOverlap, Lagging: cut / 2})
 }
 
-// growth is the job that grows large states.
+// growth is a judge that runs the job of large states.
 type growth struct{ *judge }
 
 // judgeAll judges a large state of each collection that a command can grow.
@@ -158,7 +170,7 @@ func (gr growth) judgeAll(j job, seeds []growthSeed) error {
 		}
 		gr.job.clock = g.clock
 
-		// In a process of its own, a crash is the machine's.
+		// With a process for each machine, a crash cannot be the fault of earlier machines.
 		gr.withIsolation(!gr.job.sharesProcess || gr.search.needsIsolation.Load(), func() { gr.grow(g, size) })
 		if gr.abandoned.is(sharedProcessCrashed) {
 			gr.ledger.undecided("in a large state, and after other machines, " + gr.abandoned.reason)
@@ -181,7 +193,7 @@ func (gr growth) judgeAll(j job, seeds []growthSeed) error {
 	return a.err
 }
 
-// findGrowers returns commands that grow different collections. Those that grow the most come first.
+// findGrowers returns commands that grow different collections. Commands that grow more collections come first.
 func (gr growth) findGrowers(seeds []growthSeed) (growers []*grower) {
 	var all []*grower
 	for _, s := range seeds {
@@ -204,7 +216,8 @@ func (gr growth) findGrowers(seeds []growthSeed) (growers []*grower) {
 	return growers
 }
 
-// bestGrower tries the seed itself, as for a queue, and then its renamings.
+// bestGrower returns the way of copying a seed that grows the most collections. It tries exact copies, which grow a
+// queue, and then copies with other names, keys or IDs.
 func (gr growth) bestGrower(s growthSeed) *grower {
 	data := s.entries[s.at].Data
 	copies := []func(int) []byte{func(int) []byte { return data }}
@@ -229,8 +242,8 @@ func (gr growth) bestGrower(s growthSeed) *grower {
 	return best
 }
 
-// sizesAfter returns the numbers of elements in the collections after a script, by their paths without keys. For state
-// that cannot be read, the bytes of the snapshot stand in. It returns nil after a failure.
+// sizesAfter returns the number of elements in each collection after a script, by its path without keys. For state that
+// cannot be read, the size of the snapshot stands in. It returns nil after a failure.
 func (gr growth) sizesAfter(s script) map[string]int {
 	run := gr.play(s, check.Uninterrupted)
 	if gr.clearAbandoned() || !run.isComplete() {
@@ -244,12 +257,13 @@ func (gr growth) sizesAfter(s script) map[string]int {
 		}
 	})
 	if gr.survey.Files || gr.survey.Store {
-		sizes[bytesArea] = len(run.Final) / 2 // a number in it may have gained a digit
+		sizes[bytesArea] = len(run.Final) / 2 // one more byte may only be another digit of a number
 	}
 	return sizes
 }
 
-// grow judges the largest state up to a size that the machine reaches quickly. Its time may grow with the square.
+// grow runs the checks on the largest state, of up to size copies, that the machine reaches quickly. It tries smaller
+// sizes first, since the time may grow with the square of the size.
 func (gr growth) grow(g *grower, size int) {
 	var s script
 	var base *runResult
@@ -277,7 +291,8 @@ func (gr growth) grow(g *grower, size int) {
 	}
 
 	if reached < size && !gr.isDone() {
-		gr.ledger.caveat(fmt.Sprintf("a large state had only %s (%s)", display.Count(uint64(reached), "entry"), obstacle))
+		gr.ledger.caveat(fmt.Sprintf("a large state had only %s (%s)",
+			display.Count(uint64(reached), "entry"), obstacle))
 	}
 	if base != nil {
 		gr.entriesKnownGood = true

@@ -11,7 +11,7 @@ func histogramOf(data []byte) (h histogram) {
 	return h
 }
 
-// sameContents reports whether the final snapshots of two outcomes differ at most in their order.
+// sameContents reports whether the last snapshots of two runs have the same bytes, in any order.
 func sameContents(a, b *runResult) bool {
 	return histogramOf(a.Final) == histogramOf(b.Final)
 }

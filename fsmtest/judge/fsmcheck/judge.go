@@ -11,30 +11,39 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 )
 
-// maxDropped limits the entries that are taken out of a log because they panic.
+// This file takes one log through all checks of package check. A check runs a script, which is the log with a position
+// for its snapshot, in two ways that differ in one respect, and compares the results. The "plain" run applies the
+// script without any interruption, and is the base run of most checks.
+
+// maxDropped limits the entries that are taken out of a log one by one because Apply fails at them.
 const maxDropped = 12
 
-// judge gives the logs of one job to the checks, and enters their findings into the ledger.
+// judge is a worker of a search. It runs the checks on one log after another, and adds their findings to the ledger.
 type judge struct {
 	*runner
-	// stuck has the optional checks that have hung or crashed, since each further run would cost as much.
+	// stuck has the optional checks that have hung or crashed. They do not run again, since each further run would cost
+	// as much.
 	stuck map[stuckCheck]bool
 	// confirming is the finding that is being confirmed and shrunk, or nil.
 	confirming *finding
-	sample     checkSample
-	// postponed has ended a skipped check. It ends the log only once the finding that has called for that is reported.
+	// sample says which checks the current log skips.
+	sample checkSample
+	// postponed is an abandonment that runSkipped has held back, so that the pending finding is still reported. It ends
+	// the log afterwards.
 	postponed *abandonment
 	// rechecks counts the calls of injector.recheck.
 	rechecks int
 }
 
-// stuckCheck is the IfStuck of a check, or retries. A generated log ends it only for others of its kind.
+// stuckCheck identifies an optional check that has hung or crashed.
 type stuckCheck struct {
-	name        string
+	// name is the check's IfStuck, or reapplyCheck.
+	name string
+	// inGenerated is set if that has happened in a generated log. The check then still runs on other logs.
 	inGenerated bool
 }
 
-// reapplyCheck names tryRetries.
+// reapplyCheck is the name of reapplyCommands in judge.stuck.
 const reapplyCheck = "retries"
 
 func (j *judge) isStuck(name string) bool {
@@ -45,20 +54,23 @@ func (j *judge) noteStuck(name string) {
 	j.stuck[stuckCheck{name: name, inGenerated: j.job.isGenerated()}] = true
 }
 
-// runJob does a job in the way of its source.
+// runJob lets the source of a job run it.
 func (j *judge) runJob(next job) error {
 	j.sample = checkSample{}
 	return j.search.sources.all[next.source].run(j, next)
 }
 
-// judgeLog runs the checks on the current log, and enters the outcome into the search.
+// judgeLog runs the checks on the current log, and records the outcome in the search. It repeats the log if an
+// abandonment asks for that.
 func (j *judge) judgeLog() error {
 	var s script
 	var base *runResult
 	attempt := func() {
 		j.abandoned = nil
 		j.entriesKnownGood = false
-		j.sample, j.postponed, j.job.dropped = checkSample{}, nil, nil
+		j.sample = checkSample{}
+		j.postponed = nil
+		j.job.dropped = nil
 		clear(j.restoreCache)
 		s, base = j.runChecks()
 		j.abandon(j.postponed)
@@ -75,6 +87,7 @@ func (j *judge) judgeLog() error {
 		case mustRepeat:
 			attempt()
 		case sharedProcessCrashed:
+			// If no machine crashes in a process of its own, the sharing was the cause.
 			crashes := j.crashes
 			j.inNewProcesses(attempt)
 			if j.crashes == crashes {
@@ -85,6 +98,7 @@ func (j *judge) judgeLog() error {
 			return nil
 		}
 	}
+
 	j.search.recordJudgedLog(j.job, s, base)
 	j.search.offerToRace(j.runner, s, base)
 	return j.search.faults.offer(j, s, base)
@@ -93,8 +107,8 @@ func (j *judge) judgeLog() error {
 // isDone reports whether the current log needs no further checks.
 func (j *judge) isDone() bool { return j.isAbandoned() || j.ledger.isDecided() }
 
-// mayBeginCheck is the opposite of isDone, but first ends the log if the time is over. One log of a large machine can
-// outlast a whole search. A check that has begun is not cut, since it may have seen a difference.
+// mayBeginCheck is the opposite of isDone, but first abandons the log if the time is over: one log of a large machine
+// can outlast a whole search. A check that has begun is not interrupted, since it may have seen a difference.
 func (j *judge) mayBeginCheck() bool {
 	if j.search.isOutOfTime(j.job) && !j.sample.isRunningSkipped {
 		j.abandon(&abandonment{kind: outOfTime})
@@ -102,7 +116,8 @@ func (j *judge) mayBeginCheck() bool {
 	return !j.isDone()
 }
 
-// runChecks returns the script that it has judged, with its plain run. That is nil if no command was left.
+// runChecks runs all checks on the current log. It returns the script that it has judged, which lacks the entries that
+// fail, and its plain run. The run is nil if no command was left, or if that run has abandoned the log.
 func (j *judge) runChecks() (script, *runResult) {
 	s, base := j.withoutPanics(j.job.scripts[0])
 	if base == nil || j.isAbandoned() {
@@ -126,8 +141,11 @@ func (j *judge) runChecks() (script, *runResult) {
 		j.runCheck(check.TwoRestarts, s, nil)
 	}
 
+	// The other scripts have the snapshot at other positions, so only the checks of snapshots run again.
 	for _, moved := range j.job.scripts[1:] {
-		// With entries after its first snapshot, a log has met every check. But a restart applies only those again.
+		// If entries followed the first script's snapshot, a generated log has been through every check, and the basic
+		// ones suffice here. That does not hold for a machine on disk: a restart applies only the entries after the
+		// snapshot again.
 		if j.job.isGenerated() && !j.sample.isPartial && s.Cut < len(s.Entries) && !j.machine.HasFolder {
 			j.sample = checkSample{isPartial: true}
 		}
@@ -139,8 +157,8 @@ func (j *judge) runChecks() (script, *runResult) {
 	return s, base
 }
 
-// withoutPanics runs a script, and takes out each entry at which the machine fails. It reports those failures. If
-// too many fail, it takes out the rest. The run is nil if no command is left.
+// withoutPanics makes the plain run of a script. It reports each entry at which the machine fails, removes that entry,
+// and runs again. After maxDropped failures, it removes the rest of the script. The run is nil if no command is left.
 func (j *judge) withoutPanics(s script) (script, *runResult) {
 	for n := range maxDropped + 1 {
 		if s.Commands() == 0 || j.isDone() {
@@ -174,11 +192,14 @@ func (j *judge) withoutPanics(s script) (script, *runResult) {
 	return s, nil
 }
 
-// runStages runs all checks that are due for a script. plain is its uninterrupted run.
+// runStages runs all checks that are due for a script. plain is its uninterrupted run. The stages with more basic
+// defects come first, since those make later checks fail too.
 func (j *judge) runStages(s script, plain *runResult) {
 	plain = j.inCurrentProcess(s, check.Uninterrupted, plain)
 	j.runStage(check.Determinism, s, plain)
 
+	// Twins vary the clock, random numbers and map order. If a log skips the full set, it still gets one variant of
+	// each.
 	x := j.checkContext(s, plain)
 	vary := func(in session.Phase) bool {
 		return j.runIfSampled(func() {
@@ -187,10 +208,13 @@ func (j *judge) runStages(s script, plain *runResult) {
 	}
 	switch {
 	case x.Kind == 0 && vary(session.InApply):
-	case x.Kind != check.ModuleLogs, x.IsBatching: // or a source would be blamed on batches
+	// A module's search has varied its logs already. But with ApplyBatch, nondeterminism would be blamed on batches.
+	case x.Kind != check.ModuleLogs, x.IsBatching:
 		twins{judge: j, in: session.InApply, script: s, base: plain}.varyFirst()
 	}
-	if x.Kind == 0 && x.IsSampled && !x.AfterModule { // its reads are the same in each log, and in a module
+
+	// The constructor reads the same sources in each log, and in a module.
+	if x.Kind == 0 && x.IsSampled && !x.AfterModule {
 		vary(session.InConstructor)
 	}
 
@@ -202,6 +226,7 @@ func (j *judge) runStages(s script, plain *runResult) {
 	j.runStage(check.Processes, s, plain)
 }
 
+// checkContext describes the machine and the current log, so that each check can decide whether it is due.
 func (j *judge) checkContext(s script, plain *runResult) check.Context {
 	hasNewKind := j.sample.hasNewGoal
 	j.search.update(func() { hasNewKind = hasNewKind || j.search.tally.hasNewKind(s, plain) })
@@ -215,11 +240,14 @@ func (j *judge) checkContext(s script, plain *runResult) check.Context {
 		HasNewKind: hasNewKind}
 }
 
+// runStage runs the checks of one stage that are due for a script. plain is its uninterrupted run.
 func (j *judge) runStage(stage check.Stage, s script, plain *runResult) {
+	// A machine may refuse a snapshot before its first command.
 	if stage == check.Snapshots && s.UpTo(s.Cut).Commands() == 0 {
 		return
 	}
 
+	// Many checks have the same base run, which runs keeps.
 	x := j.checkContext(s, plain)
 	runs := map[*check.Run]*runResult{check.Uninterrupted: plain}
 	run := func(c *check.Check) {
@@ -227,6 +255,8 @@ func (j *judge) runStage(stage check.Stage, s script, plain *runResult) {
 		switch {
 		case c == check.Restore:
 			runs[c.Other] = j.runRestoreCheck(x, s, runs[c.Base])
+
+			// The checks of restarts come later in this stage, and depend on these two facts.
 			if x.Kind == 0 && j.learnKeptState(s) {
 				x.SkipsRestore = j.skipsRestore()
 				x.TriesBothStarts = j.triesBothStarts()
@@ -249,14 +279,14 @@ func (j *judge) runStage(stage check.Stage, s script, plain *runResult) {
 	}
 }
 
-// runCheck runs a check, and reports its new findings. base is a result of its base run, or nil.
+// runCheck runs a check, and reports its new findings. base is an earlier result of its base run, or nil.
 func (j *judge) runCheck(c *check.Check, s script, base *runResult) {
 	base, other := j.runsOf(c, s, base)
 	j.reportAll(j.compare(c, s, base, other))
 	j.seekConsequence(c, s, other)
 }
 
-// findingsOf is like examine, but returns all findings.
+// findingsOf is like runCheck, but returns all findings instead of reporting them.
 func (j *judge) findingsOf(c *check.Check, s script, base *runResult) []*finding {
 	base, other := j.runsOf(c, s, base)
 	return j.compare(c, s, base, other)
@@ -272,8 +302,8 @@ func (j *judge) runsOf(c *check.Check, s script, base *runResult) (_, other *run
 	return base, other
 }
 
-// runRestoreCheck is examine for check.Restore, and returns its other run. A Restore that reads the clock differs from
-// the original too, but only a twin names the line. So the twins report first.
+// runRestoreCheck is runCheck for check.Restore, and returns its other run. A Restore that reads the clock fails that
+// check, but only a twin, which varies the clock, names the line. So the twins report first.
 func (j *judge) runRestoreCheck(x check.Context, s script, plain *runResult) *runResult {
 	restored := j.play(s, check.Restored)
 	if restored.isComplete() {
@@ -281,6 +311,7 @@ func (j *judge) runRestoreCheck(x check.Context, s script, plain *runResult) *ru
 	}
 	found := j.compare(check.Restore, s, plain, restored)
 
+	// The search of a module has varied Restore already, so a native run does that in only some logs.
 	mayRelyOnModule := x.AfterModule && !x.IsEarly && x.InJob%3 != 0
 	if x.Kind == 0 && (len(found) > 0 || !mayRelyOnModule) {
 		j.runIfSampled(func() {
@@ -293,12 +324,15 @@ func (j *judge) runRestoreCheck(x check.Context, s script, plain *runResult) *ru
 	return restored
 }
 
-// runOptionalCheck is examine for a check with IfStuck. If that is advisory, even a crash only ends it.
+// runOptionalCheck is runCheck for a check with IfStuck. A call that would abandon the log disables the check instead.
+// If the check is advisory, so does any crash.
 func (j *judge) runOptionalCheck(c *check.Check, s script, base *runResult) {
 	crashes, isAdvisory := j.crashes, c.Has(policy.Advisory)
 	j.entriesKnownGood = !isAdvisory
 	j.runCheck(c, s, base)
-	if !isAdvisory && j.abandoned.is(sharedProcessCrashed) { // it may do so in each log, so the others are not repeated
+
+	// This check may crash a shared process in each log. So only it is repeated, and not the log's other checks.
+	if !isAdvisory && j.abandoned.is(sharedProcessCrashed) {
 		j.clearAbandoned()
 		j.inNewProcesses(func() { j.runCheck(c, s, nil) })
 	}
@@ -314,8 +348,8 @@ func (j *judge) runOptionalCheck(c *check.Check, s script, base *runResult) {
 	}
 }
 
-// reapplyCommands applies the commands that have succeeded in a log again at its end, the last one first. So each meets a
-// state that later ones have made, as when it has waited in a queue. Only a runtime error counts.
+// reapplyCommands applies the commands that have succeeded in a log again at its end, in reverse order. So each command
+// finds a state that later commands have made, as when it has waited in a queue. Only a runtime error is a finding.
 func (j *judge) reapplyCommands(s script, base *runResult) {
 	const most = 32
 	if j.isDone() || j.isStuck(reapplyCheck) {

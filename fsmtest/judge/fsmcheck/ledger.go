@@ -14,38 +14,46 @@ import (
 )
 
 const (
-	// maxViolations ends a search that keeps going.
+	// maxViolations is the number of violations that ends a search with Options.KeepGoing.
 	maxViolations = 32
-	// maxUnconfirmed is how often a difference in one area is investigated in vain. Each time costs several processes.
+	// maxUnconfirmed is how often a difference in one area may fail to recur before it is ignored. Each attempt costs
+	// several processes.
 	maxUnconfirmed = 5
 )
 
-// ledger has the findings of a search, and the clauses of its verdict. Its methods take its lock, unless they say that
-// the caller holds it.
+// ledger collects the findings of all workers of a search, so that each defect is reported once. It also collects the
+// clauses of the verdict. Its methods take its lock, unless they say that the caller holds it.
 type ledger struct {
 	program *fsmprogram.Program
 	options *Options
 
 	mu sync.Mutex
-	// known has the keys of the findings that need no further report, and accepted those that a directive covers.
-	known, accepted map[defectKey]bool
-	reports         []*report
-	fieldTable      fieldTable
-	// fieldDiffTime is the time that all jobs have taken to confirm and shrink the table's rows.
+	// known has the keys of the defects that need no further report.
+	known map[defectKey]bool
+	// accepted has the keys of the differences that a directive without shapes has accepted.
+	accepted map[defectKey]bool
+	// reports has the violations and warnings about differences, which later findings of the same cause extend.
+	reports []*report
+	// fieldTable has the field differences: fields that differ in memory, with no known consequence.
+	fieldTable fieldTable
+	// fieldDiffTime is the time that all workers together have spent on confirming and shrinking field differences.
 	fieldDiffTime time.Duration
-	// consequenceSearches counts the searches for a consequence of each check's difference in a field.
+	// consequenceSearches counts the calls of seekConsequence for each check and field.
 	consequenceSearches map[defectKey]int
 	// unconfirmed counts the findings of each check and area that have not recurred.
 	unconfirmed map[defectKey]int
-	// liveResults has the methods whose results are known to change.
+	// liveResults names the methods whose results a later entry is known to change. They are not watched again.
 	liveResults []string
 
-	violations, warnings []*Violation
-	// undecidedReasons make the search undecided, and caveats say what it has skipped or guessed.
-	undecidedReasons, caveats []string
+	violations []*Violation
+	warnings   []*Violation
+	// undecidedReasons has the clauses that make the search undecided.
+	undecidedReasons []string
+	// caveats has the clauses that say what the search has skipped or guessed.
+	caveats []string
 	// minorCaveats is Result.MinorCaveats.
 	minorCaveats []string
-	// unstable has the places whose differences did not recur.
+	// unstable has the areas whose differences did not recur.
 	unstable []string
 }
 
@@ -65,7 +73,8 @@ func (l *ledger) undecided(text string) {
 	l.update(func() { l.undecidedReasons = ordered.Add(l.undecidedReasons, text) })
 }
 
-// caveatOnce adds a caveat unless one with its beginning exists. The rest may have a name that differs each time.
+// caveatOnce adds a caveat unless there is one with the same beginning. The rest may contain a name that differs each
+// time.
 func (l *ledger) caveatOnce(beginning, rest string) {
 	l.update(func() {
 		if !slices.ContainsFunc(l.caveats, func(text string) bool { return strings.HasPrefix(text, beginning) }) {
@@ -74,6 +83,7 @@ func (l *ledger) caveatOnce(beginning, rest string) {
 	})
 }
 
+// minorCaveat adds a caveat, and marks it as minor.
 func (l *ledger) minorCaveat(text string) {
 	l.caveat(text)
 	l.update(func() { l.markMinor(text) })
@@ -90,7 +100,8 @@ func (l *ledger) timeOnFieldDiffs() (d time.Duration) {
 	return d
 }
 
-// needsStory reports whether a finding in a log would begin a report or a row, and not only add to one.
+// needsStory reports whether a finding in the named log would begin a new report, or a new row in the table of fields.
+// Only then is its script shown to the user, and worth shrinking.
 func (l *ledger) needsStory(f *finding, log string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -100,8 +111,8 @@ func (l *ledger) needsStory(f *finding, log string) bool {
 	return l.reportOfCause(f, log) == nil
 }
 
-// reportOfCause returns the report to which a finding in a log belongs, or nil. Each replayed file has its own report.
-// The caller holds the lock.
+// reportOfCause returns the report to which a finding in the named log belongs, or nil. In a replay, each file has a
+// report of its own. The caller holds the lock.
 func (l *ledger) reportOfCause(f *finding, log string) *report {
 	return ordered.Find(l.reports, func(r *report) bool {
 		return (!l.options.isReplay || r.Log.Name == log) && r.sharesCause(f)
@@ -120,10 +131,11 @@ func (l *ledger) isDecided() (is bool) {
 }
 
 func (l *ledger) isDecidedLocked() bool {
-	return len(l.violations) > 0 && !l.options.KeepGoing || len(l.violations) >= maxViolations
+	return (len(l.violations) > 0 && !l.options.KeepGoing) || len(l.violations) >= maxViolations
 }
 
-// unreported returns the findings that no earlier one accounts for.
+// unreported removes from findings those that an earlier finding accounts for, or whose area has too often failed to
+// recur. It reuses the slice.
 func (l *ledger) unreported(findings []*finding) []*finding {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -133,6 +145,7 @@ func (l *ledger) unreported(findings []*finding) []*finding {
 	return slices.DeleteFunc(findings, func(f *finding) bool { return isGivenUp(f) || l.accountsFor(f) })
 }
 
+// accountsFor reports whether f is only another sign of a defect that is known or accepted. The caller holds the lock.
 func (l *ledger) accountsFor(f *finding) bool {
 	if l.fieldTable.accountsFor(f) || l.followsAccepted(f) {
 		return true
@@ -141,14 +154,16 @@ func (l *ledger) accountsFor(f *finding) bool {
 		return true
 	}
 
-	// A check that only warns adds nothing to a violation of its namesake.
+	// An advisory check adds nothing to a violation that a check with the same name has found in that area.
 	own := f.keyIn(f.check.Name)
-	if f.check.Has(policy.Advisory) && l.known[defectKey{severity: policy.Violation, check: own.check, area: own.area}] {
+	asViolation := defectKey{severity: policy.Violation, check: own.check, area: own.area}
+	if f.check.Has(policy.Advisory) && l.known[asViolation] {
 		return true
 	}
 
-	// The warning of an optional check or of a doubtful start adds nothing to a worse finding that explains it.
-	isOptional := f.check.IfStuck != "" || l.program.SkipsRestoreOnStart.Doubt != "" && f.check.OtherStart() != nil
+	// An optional check, or a start that the server may never make, may only warn of a defect that is known with a
+	// worse severity.
+	isOptional := f.check.IfStuck != "" || (l.program.SkipsRestoreOnStart.Doubt != "" && f.check.OtherStart() != nil)
 	if isOptional && f.severity == policy.Warning {
 		worse := *f
 		for worse.severity++; worse.severity <= policy.Violation; worse.severity++ {
@@ -158,7 +173,8 @@ func (l *ledger) accountsFor(f *finding) bool {
 		}
 	}
 
-	// A line that has been blamed may reach further fields, which its report must name.
+	// A source line that is already blamed for nondeterminism may change further fields, which its report must name. So
+	// such a finding is known only if its area is known too.
 	isKnownIn := func(name string) bool { return l.known[f.keyIn(name)] }
 	isKnown := l.known[f.key()] && (f.key() != siteKey(f.check.Site) || f.failure != nil || l.known[own])
 	return isKnown || slices.ContainsFunc(f.check.Explanations(), isKnownIn)
@@ -170,11 +186,11 @@ func (l *ledger) noteLiveResult(f *finding) {
 	}
 }
 
-// add enters a confirmed finding, with the others that its entries show.
+// add records a confirmed finding, with the related findings of its runs. v is its description.
 func (l *ledger) add(f *finding, v *Violation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.accountsFor(f) || l.isDecidedLocked() { // another job was faster
+	if l.accountsFor(f) || l.isDecidedLocked() { // another worker was faster
 		return
 	}
 
@@ -205,12 +221,14 @@ func (l *ledger) add(f *finding, v *Violation) {
 	}
 }
 
+// addViolation records a violation, and announces it. The caller holds the lock, or all workers have ended.
 func (l *ledger) addViolation(v *Violation) {
 	l.violations = append(l.violations, v)
 	l.options.Found(v)
 }
 
-// addFieldDiff enters a confirmed difference in memory. It announces each new field, since the search goes on.
+// addFieldDiff adds a confirmed field difference to the table of fields. It announces each new field at once, since the
+// search goes on.
 func (l *ledger) addFieldDiff(f *finding, example *Violation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -224,7 +242,8 @@ func (l *ledger) addFieldDiff(f *finding, example *Violation) {
 	l.fieldTable = append(l.fieldTable, newTableEntry(f, example))
 }
 
-// addDenied enters a finding that may be the sandbox's fault.
+// addDenied records a finding that a denial of the sandbox may have caused. It is not reported, but may make the search
+// undecided.
 func (l *ledger) addDenied(f *finding, reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -234,12 +253,12 @@ func (l *ledger) addDenied(f *finding, reason string) {
 	}
 }
 
-// addUnconfirmed enters a finding that has not recurred.
+// addUnconfirmed records a finding that has not recurred. It makes the search undecided, or else becomes a caveat.
 func (l *ledger) addUnconfirmed(f *finding, headline string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	// One disturbance may show in several shapes, and in the last snapshot.
+	// One disturbance may show as several findings: in several shapes, and in the last snapshot. It counts only once.
 	isCounted := func(g *finding) bool {
 		return g.keyIn("") == f.keyIn("") && !g.isAccepted && !l.fieldTable.has(g.field.name)
 	}
@@ -256,7 +275,8 @@ func (l *ledger) addUnconfirmed(f *finding, headline string) {
 	}
 }
 
-// whyUndecided returns the reason for a finding with that severity.
+// whyUndecided returns the reason for a finding with the severity Undecided. That is either a failure that may need the
+// user's own snapshot store, or a difference in a package variable.
 func (l *ledger) whyUndecided(f *finding) string {
 	if f.failure != nil {
 		return l.program.OwnStoreClause(f.failure.Op)

@@ -4,7 +4,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/schedule"
 )
 
-// mixes is the source of the logs that combine pieces of the given ones.
+// mixes is the source of the jobs for mixes. A mix is a log that combines pieces of the recorded and saved logs, with
+// new terms, gaps between indexes and changes of members.
 type mixes struct {
 	search *search
 	// hasMixed is set once a log with new terms, gaps and changes of members has been judged, whatever its source.

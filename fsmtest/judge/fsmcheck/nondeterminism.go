@@ -10,13 +10,18 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
+// The test binary controls the sources of nondeterminism: the clock, random numbers, map order and the time zone. A
+// site is a line that reads a source. A twin is a run that repeats a base run with another variant of one source. If a
+// twin differs, this file varies one site at a time to find the line to blame.
+
+// sourcesOf returns the sources that the sites read, in the order of protocol.Sources.
 func sourcesOf(sites []protocol.Site) []protocol.Source {
 	return slices.DeleteFunc(slices.Clone(protocol.Sources), func(source protocol.Source) bool {
 		return !slices.ContainsFunc(sites, func(s protocol.Site) bool { return s.Source == source })
 	})
 }
 
-// twins repeats a run with another clock, other random numbers or another map order, and finds the line to blame.
+// twins runs the twins of one base run.
 type twins struct {
 	*judge
 	// in is the phase whose reads are varied.
@@ -25,7 +30,7 @@ type twins struct {
 	base   *runResult
 }
 
-// varySources runs a twin for each source that the base run has read.
+// varySources runs a twin for each variant of each source that the base run has read.
 func (t twins) varySources() {
 	for _, source := range sourcesOf(t.base.Sites[t.in]) {
 		var sites []protocol.Site
@@ -38,11 +43,13 @@ func (t twins) varySources() {
 		}
 
 		for variant := 1; variant <= source.Variants() && t.mayBeginCheck(); variant++ {
-			// A line that is already blamed would hide the others. Varying each alone is costly, so mixes do less.
 			if !hasKnown {
 				hasKnown = t.varyAndBlame(sites, variant)
 				continue
 			}
+
+			// A line that is already blamed makes every twin differ, and would hide other lines. Varying each site
+			// alone finds those, but is costly. So a log that is not a given one does that for only one variant.
 			_, _, together := t.varyAllSites(source, variant)
 			if t.hasUnreported(together) {
 				t.varyAndBlame(sites, variant)
@@ -68,7 +75,8 @@ func (t twins) varyFirst() {
 	}
 }
 
-// varyAllSites varies a source at all sites at once.
+// varyAllSites runs the twin that varies a source at all its sites at once. It returns the check, the twin and the
+// findings.
 func (t twins) varyAllSites(source protocol.Source, variant int) (all *check.Check, twin *runResult, found []*finding) {
 	all = check.Twin(t.in, protocol.Site{Source: source}, variant)
 	twin = t.play(t.script, all.Other)
@@ -76,12 +84,12 @@ func (t twins) varyAllSites(source protocol.Source, variant int) (all *check.Che
 	return all, twin, t.compare(all, t.script, t.base, twin)
 }
 
-// varyAndBlame varies the source at all sites at once, and looks for the line to blame if that makes a difference. It
-// reports whether it has blamed one.
+// varyAndBlame varies a source at all sites at once. If that makes a difference, it looks for the line to blame. It
+// reports whether it has blamed a line.
 func (t twins) varyAndBlame(sites []protocol.Site, variant int) bool {
 	all, twin, found := t.varyAllSites(sites[0].Source, variant)
 
-	// A violation is investigated even in a known field, since another line may have been blamed for that.
+	// A violation is investigated even in a known field, since a different line may have been blamed for that field.
 	if !slices.ContainsFunc(found, isViolation) && !t.hasUnreported(found) {
 		return false
 	}
@@ -97,6 +105,7 @@ func (t twins) varyAndBlame(sites []protocol.Site, variant int) bool {
 		return true
 	}
 
+	// No single line explains all findings, so the remaining ones are reported for the sites together.
 	var lines []string
 	for _, site := range sites {
 		if site.Line != "" {
@@ -110,14 +119,15 @@ func (t twins) varyAndBlame(sites []protocol.Site, variant int) bool {
 	return blamed
 }
 
-// varyEachSite varies the source at one site after another. together has the findings for all sites at once. It reports
-// whether it has found a violation.
+// varyEachSite varies a source at one site after another, and reports the findings. together has the findings for all
+// sites at once. It returns whether one of the sites is now blamed for a violation.
 func (t twins) varyEachSite(sites []protocol.Site, variant int, together []*finding) (blamed bool) {
-	// Two reads may cancel out, as when a deadline becomes a time to live and then a deadline again. No replica has
-	// only one of them wrong. An earlier violation has ended the comparison, so it rules nothing out.
+	// Two reads may cancel out, as when a deadline becomes a time to live and then a deadline again. Varying only one
+	// of them shows a difference that no replica can have. So a finding counts only if varying all sites has shown it
+	// too, or if an earlier violation has ended that comparison before it got there.
 	isArtifact := func(f *finding) bool {
 		return !slices.ContainsFunc(together, func(g *finding) bool {
-			return g.area == f.area || isViolation(g) && (g.failure != nil || g.where < f.where)
+			return g.area == f.area || (isViolation(g) && (g.failure != nil || g.where < f.where))
 		})
 	}
 
@@ -135,7 +145,8 @@ func (t twins) varyEachSite(sites []protocol.Site, variant int, together []*find
 	return blamed
 }
 
-// ignoreConstructorFailure keeps the log if lockstepFSM has failed under a variation, as when a certificate has expired.
+// ignoreConstructorFailure lets the log go on if lockstepFSM has failed under a variation, as when a certificate has
+// expired at the varied time.
 func (t twins) ignoreConstructorFailure() {
 	if t.in == session.InConstructor && t.abandoned.is(startFailed, startDenied) {
 		t.clearAbandoned()

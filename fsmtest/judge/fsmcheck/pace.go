@@ -13,17 +13,22 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 )
 
-// A slow search judges little, and the cause is often one call that the owner can make cheaper in lockstepFSM.
+// A slow search judges little, and the cause is often one call that the user can make cheaper in lockstepFSM. This file
+// measures the machine's calls, and names that call in a note of the result.
 
 const (
-	// A search is slow if it has lasted for slowAfter, and each job has judged fewer than slowRate entries a second.
-	slowAfter, slowRate = 5 * time.Second, 20
-	// A call is named only if it takes slowCall on average, and slowPercent of the search in all.
-	slowCall, slowPercent = 10 * time.Millisecond, 10
-	// slowStart replaces slowCall for the start of a process. The owner cannot shorten a usual one.
+	// slowAfter is the time that a search must have lasted to count as slow.
+	slowAfter = 5 * time.Second
+	// slowRate is the rate below which a search is slow, in judged entries per second and worker.
+	slowRate = 20
+	// slowCall is the least mean time of a call that is named.
+	slowCall = 10 * time.Millisecond
+	// slowPercent is the least share of the search's time that such a call has taken in all.
+	slowPercent = 10
+	// slowStart replaces slowCall for the start of a process, since the user cannot shorten an ordinary start.
 	slowStart = 250 * time.Millisecond
-	// longestSeries is twice the time after which the machine ends a series of entries. A longer series is due to its
-	// last entry.
+	// longestSeries is twice the time after which the test binary stops applying the entries of one request. So a
+	// request that takes longer is due to its last entry, and counts as one call.
 	longestSeries = 100 * time.Millisecond
 )
 
@@ -32,7 +37,8 @@ const binaryStart = "the start of the test binary"
 
 // pace sums up the times of a machine's calls. It is safe for concurrent use.
 type pace struct {
-	mu    sync.Mutex
+	mu sync.Mutex
+	// calls is keyed by a description of the call, such as "Restore" or "Apply of set".
 	calls map[string]callTime
 }
 
@@ -43,7 +49,7 @@ type callTime struct {
 
 func (t callTime) mean() time.Duration { return t.sum / time.Duration(t.count) }
 
-// add enters an answered request of a program.
+// add records the time of a request that the test binary has answered.
 func (p *pace) add(program *fsmprogram.Program, c session.Timing) {
 	name, count := c.Op.String(), c.Calls
 	switch c.Op {
@@ -66,7 +72,7 @@ func (p *pace) add(program *fsmprogram.Program, c session.Timing) {
 	p.calls[name] = callTime{count: p.calls[name].count + count, sum: p.calls[name].sum + c.Took}
 }
 
-// notes names the slow call that has taken the most time in all, if a search was slow. All jobs have ended.
+// notes names the slow call that has taken the most time in all, if the search was slow. All workers have ended.
 func (p *pace) notes(stats Stats, jobs int) []string {
 	spent := stats.Elapsed * time.Duration(max(1, jobs))
 	if stats.Elapsed < slowAfter || float64(stats.Entries) >= slowRate*spent.Seconds() {

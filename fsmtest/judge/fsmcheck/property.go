@@ -12,38 +12,44 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// A property may write, since a module discards its changes. A native machine cannot undo them, least of all on disk.
-// So a run that has called properties is never compared, and a property must fail as the only one of its run,
-// unless it only remembers values (property_memory.go).
+// A property is a method of the user's that checks the machine's state. It may write to that state, since a WebAssembly
+// module discards a query's changes. A native machine cannot undo them, least of all on disk. So a run that has called
+// properties is never compared with another. And a property's failure counts only if it also fails as the only call of
+// a property in its run, or if the earlier calls have only remembered values (property_writes.go).
 
-// maxSeparateStates limits the states of a run in which each property gets a machine of its own. Each costs a replay.
+// maxSeparateStates limits the states of a run in which each property gets a machine of its own. Each such call costs a
+// replay of the run.
 const maxSeparateStates = 24
 
-// propertyCall is a call of properties before the operation at a position.
+// propertyCall is a call of properties at some point of a run.
 type propertyCall struct {
 	session.Properties
+	// before is the position of the operation that the call precedes.
 	before int
 }
 
 // propertyRuns repeats one list of operations with different calls of properties.
 type propertyRuns struct {
 	*runner
-	ops   check.Ops
+	ops check.Ops
+	// calls has all points at which properties are due, in order.
 	calls []propertyCall
-	run   func(check.Ops) *runResult
+	// run runs operations on a new machine.
+	run func(check.Ops) *runResult
 }
 
-// withProperties returns the result that operations would have with calls of properties whose writes are discarded.
+// withProperties runs operations with calls of properties, and returns the result that they would have if the
+// properties' writes were discarded. That is the run of a failing property, or else a run without any property.
 func (rn *runner) withProperties(ops check.Ops, calls check.PropertyCalls, run func(check.Ops) *runResult) *runResult {
 	if calls == 0 || !rn.hasProperties() || rn.isAbandoned() {
 		return run(ops)
 	}
 	p := propertyRuns{runner: rn, ops: ops, calls: propertyCallsIn(ops, calls, rn.machine), run: run}
 
-	// Most properties only read, so one machine can serve all their calls. This run is first, since it stops at a
+	// Most properties only read, so one machine can serve all their calls. This run comes first, since it stops at a
 	// broken state on which a later call may hang.
 	shared := p.runAllCalls()
-	wasAbandoned := rn.clearAbandoned() // unless a write has caused it, it recurs below
+	wasAbandoned := rn.clearAbandoned() // unless a property's write has caused that, it recurs below
 	reached := count[session.Properties](shared.ops[:min(shared.Done+1, len(shared.ops))])
 	if !wasAbandoned && shared.failure.IsProperty() {
 		if failed := p.verifyFailure(shared, reached-1); failed != nil {
@@ -51,6 +57,8 @@ func (rn *runner) withProperties(ops check.Ops, calls check.PropertyCalls, run f
 		}
 	}
 
+	// If the properties have changed nothing, they have all seen the true states. A change that a second clean run
+	// shows too is nondeterminism, and no write.
 	clean := run(ops)
 	if rn.isAbandoned() {
 		return clean
@@ -62,10 +70,12 @@ func (rn *runner) withProperties(ops check.Ops, calls check.PropertyCalls, run f
 		}
 	}
 
+	// The properties seem to write, which may have hidden a failure.
 	p.calls = slices.DeleteFunc(p.calls, func(o propertyCall) bool { return o.before > clean.Done })
 	return cmp.Or(p.firstSeparateFailure(reached-1), clean)
 }
 
+// propertyCallsIn returns the points in a list of operations at which properties are due.
 func propertyCallsIn(ops check.Ops, calls check.PropertyCalls, m protocol.Machine) (all []propertyCall) {
 	for i, op := range ops {
 		changesState := false
@@ -89,8 +99,9 @@ func propertyCallsIn(ops check.Ops, calls check.PropertyCalls, m protocol.Machin
 	return all
 }
 
-// opsWithCalls returns the first end operations, with further ones at some occasions.
-func (p propertyRuns) opsWithCalls(end int, at []propertyCall, further func(session.Properties) check.Ops) (ops check.Ops) {
+// opsWithCalls returns the first end operations, with the result of further inserted at each of the calls in at.
+func (p propertyRuns) opsWithCalls(end int, at []propertyCall,
+	further func(session.Properties) check.Ops) (ops check.Ops) {
 	next := 0
 	for _, o := range at {
 		ops = append(append(ops, p.ops[next:o.before]...), further(o.Properties)...)
@@ -99,24 +110,27 @@ func (p propertyRuns) opsWithCalls(end int, at []propertyCall, further func(sess
 	return append(ops, p.ops[next:end]...)
 }
 
+// runAllCalls makes the run in which one machine gets all calls of properties.
 func (p propertyRuns) runAllCalls() *runResult {
 	return p.run(p.opsWithCalls(len(p.ops), p.calls, func(all session.Properties) check.Ops { return check.Ops{all} }))
 }
 
-// runOneCall makes the run that ends with its one call of a property.
+// runOneCall makes the run that ends with its only call of a property.
 func (p propertyRuns) runOneCall(o propertyCall) *runResult {
 	return p.run(append(slices.Clone(p.ops[:o.before]), o.Properties))
 }
 
-// verifyFailure returns the run to report for a failure at the nth occasion of shared, or nil if properties may have
-// caused that.
+// verifyFailure returns the run to report for a failure at the nth call of the run shared, which had all calls. It
+// returns nil if the writes of earlier properties may have caused the failure.
 func (p propertyRuns) verifyFailure(shared *runResult, n int) *runResult {
 	failed := p.calls[n]
 	failed.Name = shared.failure.Method
 	if alone := p.runOneCall(failed); alone.failure.IsProperty() {
 		return alone
 	}
-	if !p.runAllCalls().failure.IsProperty() { // the cause is no write, and the confirmation deals with nondeterminism
+
+	// A failure that does not recur is nondeterminism and no effect of a write. Its confirmation deals with that.
+	if !p.runAllCalls().failure.IsProperty() {
 		return shared
 	}
 
@@ -131,7 +145,8 @@ func (p propertyRuns) verifyFailure(shared *runResult, n int) *runResult {
 	return nil
 }
 
-// firstSeparateFailure gives each call a machine of its own, and returns the first run that fails, or nil.
+// firstSeparateFailure gives each call of a property a machine of its own, and returns the first run that fails, or
+// nil. suspect is the position of a call that must be among them.
 func (p propertyRuns) firstSeparateFailure(suspect int) *runResult {
 	for _, call := range p.separateCalls(suspect) {
 		if alone := p.runOneCall(call); alone.failure.IsProperty() || alone.failure.HasEnded() {
@@ -150,7 +165,7 @@ func containsAll(list, items []string) bool {
 	return !slices.ContainsFunc(items, func(item string) bool { return !slices.Contains(list, item) })
 }
 
-// changesBetween names the respects in which a run differs from the run a, which has called no property. Fields that
+// changesBetween names the places in which the run b differs from the run a, which has called no property. Fields that
 // entries leave alone do not count: a property may keep counts or earlier values there.
 func (p propertyRuns) changesBetween(a, b *runResult) (changes []string) {
 	add := func(differs bool, respect string) {
@@ -169,6 +184,7 @@ func (p propertyRuns) changesBetween(a, b *runResult) (changes []string) {
 		}
 	}
 
+	// The bytes of the snapshots count only if no image differs, since a harmless field would change them too.
 	places := ordered.Add(p.changedPlaces(a.Cut, b.Cut), p.changedPlaces(a.End, b.End)...)
 	if places == nil {
 		add(!sameContents(a, b), bytesArea)
@@ -181,8 +197,8 @@ func (p propertyRuns) changesBetween(a, b *runResult) (changes []string) {
 	return changes
 }
 
-// separateCalls returns the calls that get a machine each. Of too many occasions, it takes evenly spaced ones, the last
-// of each kind, and the suspect.
+// separateCalls returns the calls that get a machine each, with one property in each call. It takes all calls at rest.
+// Of the calls of invariants, it takes the suspect, the last, and evenly spaced others.
 func (p propertyRuns) separateCalls(suspect int) (calls []propertyCall) {
 	const reserved = 4 // the suspect, the last of the invariants, and the two at rest
 	stride := 1 + (len(p.calls)-1)/(maxSeparateStates-reserved)

@@ -9,7 +9,11 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// localSums returns a hash for each local field that is not zero. No image has those fields.
+// These functions find the places that have changed between two states of a machine, to tell whether a property writes
+// (property.go). They include local fields, which a //lockstep:local directive keeps out of a state's image, and of
+// which only hashes are known.
+
+// localSums returns a hash for each local field that is not zero.
 func localSums(s session.State) map[string]uint64 {
 	sums := map[string]uint64{}
 	for _, survey := range s.Surveys {
@@ -35,12 +39,12 @@ func (r *runResult) lastState() session.State {
 	return r.States[len(r.States)-1]
 }
 
-// changes returns the places in which two states differ.
+// changes returns the places in which two states differ, including local fields.
 func (p propertyRuns) changes(a, b session.State) []string {
 	return append(p.changedPlaces(a.Image, b.Image), changedLocal(a, b)...)
 }
 
-// changedLocal is like changedPlaces for local fields.
+// changedLocal returns the local fields that differ between two states.
 func changedLocal(before, after session.State) (places []string) {
 	a, b := localSums(before), localSums(after)
 	for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b)) {
@@ -51,7 +55,8 @@ func changedLocal(before, after session.State) (places []string) {
 	return places
 }
 
-// changedPlaces returns the paths without keys at which two states differ, unless one is nil.
+// changedPlaces returns the paths, without keys, at which two images differ in more than noise. It returns nil if
+// either image is nil.
 func (p propertyRuns) changedPlaces(a, b *image.Image) (places []string) {
 	if a == nil || b == nil {
 		return nil
@@ -64,7 +69,7 @@ func (p propertyRuns) changedPlaces(a, b *image.Image) (places []string) {
 	return places
 }
 
-// overlaps reports whether a place is one of some others, lies in one, or holds one.
+// overlaps reports whether a place equals one of the others, lies inside one, or contains one.
 func overlaps(others []string, place string) bool {
 	return slices.ContainsFunc(others, func(other string) bool { return areNested(place, other) })
 }

@@ -1,9 +1,10 @@
 package fsmcheck
 
-// provenance reports whether the entry at a position is generated.
+// provenance reports whether the entry at a position of a script is generated, and not recorded from a test. The user's
+// server may never send a generated entry, so a report avoids such entries, and names those that it needs.
 type provenance func(s script, at int) bool
 
-// generatedNumbers returns Violation.Generated.
+// generatedNumbers returns the numbers of the generated commands, as a report counts its steps.
 func generatedNumbers(s script, isGenerated provenance) (numbers []int) {
 	for at := range s.Entries {
 		if isGenerated(s, at) {

@@ -17,15 +17,25 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
+// With Options.Race, some judged logs run again after the search, in a second binary with Go's race detector. A pairing
+// selects two kinds of call that run concurrently at each entry: a reader, which is Persist or the machine's getters,
+// and a writer, which is Apply or Restore. A pass runs a log once with one pairing.
+
 const (
-	// A search races up to maxRaced logs that add coverage, and others until it has minRaced.
-	minRaced, maxRaced = 6, 32
-	// A pass runs a log once. Four have each order of the calls, on one processor and on several.
-	// A replay makes many more, since the detector does not see a race in every pass.
-	searchPasses, replayPasses = 4, 30
-	// maxOverlaps limits those of a pass. A longer log has several entries in each.
+	// minRaced is the number of logs to race even if they add no coverage.
+	minRaced = 6
+	// maxRaced limits the logs that are raced because they add coverage.
+	maxRaced = 32
+	// searchPasses is the number of passes for each log and pairing. Four passes have each order of the two calls, on
+	// one processor and on several.
+	searchPasses = 4
+	// replayPasses replaces searchPasses in the replay of one log, since the detector does not see a race in every
+	// pass.
+	replayPasses = 30
+	// maxOverlaps limits the concurrent steps of a pass. A longer log applies several entries in each step.
 	maxOverlaps = 48
-	// A timed search races for another half of its time, but at least for leastRaceTime.
+	// leastRaceTime is the least time that the races of a timed search get. Otherwise they get half of
+	// Options.Duration, on top of it.
 	leastRaceTime = 10 * time.Second
 )
 
@@ -33,12 +43,15 @@ func isGetterNamed(name string) func(protocol.Getter) bool {
 	return func(g protocol.Getter) bool { return g.Name == name }
 }
 
-// raceQueue has the judged logs that the race detector will get, each with one script.
+// raceQueue has the judged logs that will run under the race detector, each with one script.
 type raceQueue struct {
-	// novel has those that have added to goals.
-	novel, others []job
-	goals         map[int]bool
-	// baseline belongs to any one job. It may be read once all jobs have ended.
+	// novel has the logs that have added coverage.
+	novel []job
+	// others has the longest of the remaining logs.
+	others []job
+	// goals is the coverage of all offered logs: blocks of code, and kinds of command.
+	goals map[int]bool
+	// baseline is that of any one worker. It may be read once all workers have ended.
 	baseline *baseline
 }
 
@@ -53,10 +66,12 @@ func (s *search) offerToRace(rn *runner, judged script, plain *runResult) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	q := &s.races
+
+	// The union is larger than q.goals if the log has added coverage.
 	for goal := range q.goals {
 		goals[goal] = true
 	}
-	if len(goals) > len(q.goals) && len(q.novel) < maxRaced || s.options.isReplay {
+	if (len(goals) > len(q.goals) && len(q.novel) < maxRaced) || s.options.isReplay {
 		q.novel = append(q.novel, next)
 	} else { // a longer log has more pairs of states and entries
 		q.others = append(q.others, next)
@@ -71,20 +86,27 @@ func (s *search) offerToRace(rn *runner, judged script, plain *runResult) {
 type racer struct {
 	*runner
 	passes int
-	// getters has those that have neither raced, nor failed when called alone. dropped names the latter.
-	getters        []protocol.Getter
+	// getters has the getters that are still raced: those that have neither had a race, nor failed when called alone.
+	getters []protocol.Getter
+	// failingGetters names the getters that block or panic when called alone.
 	failingGetters []string
-	// brokenByRestore names those that panic once Restore has returned.
+	// brokenByRestore names the getters that panic even after Restore has returned.
 	brokenByRestore []string
-	// overlapped says for getters, and for the pairings of Persist that were tried, whether they have overlapped a writer.
-	// reported has the keys of races and failures, and hung the pairings that have reached the time limit.
-	overlapped, reported, hung map[string]bool
-	// skipsCleanups is set once one has failed. It may wait for a transaction that a getter has returned.
+	// overlapped says whether a reader has run concurrently with a writer. Its keys are the names of getters, and the
+	// pairingText of each pairing with Persist that was tried.
+	overlapped map[string]bool
+	// reported has the headlines of the reported races, and the pairingText of the reported failures.
+	reported map[string]bool
+	// hung is true for the pairingText of each pairing in which a call has hung.
+	hung map[string]bool
+	// skipsCleanups is set once a cleanup of lockstepFSM has failed. It may have waited for a transaction that a getter
+	// has returned.
 	skipsCleanups bool
 	began         time.Time
 }
 
-// raceAndConclude returns the result, with that of the race detector. All jobs have ended.
+// raceAndConclude runs the race detector if that is asked for, and returns the result of the whole search. All workers
+// have ended.
 func (s *search) raceAndConclude(ctx context.Context) *Result {
 	notes := s.paceNotes() // the race detector slows every call
 	before := len(s.ledger.caveats)
@@ -132,13 +154,13 @@ func (s *search) race(ctx context.Context) {
 
 func (r *racer) isDone() bool { return r.ctx.Err() != nil || r.ledger.isDecided() }
 
-// isLate reports whether the time is over. The first log has no limit, since the verdict needs one.
+// isLate reports whether the time for races is over. The first log has no limit, since the verdict needs one raced log.
 func (r *racer) isLate() bool {
 	limit := r.options.Duration
 	return limit > 0 && r.search.tally.stats.Raced > 0 && time.Since(r.began) > max(limit/2, leastRaceTime)
 }
 
-// reportUnraced enters what was not raced.
+// reportUnraced tells the ledger which calls have never run concurrently.
 func (r *racer) reportUnraced() {
 	l := r.ledger
 	withApply := pairingText(protocol.Pairing{Persists: true})
@@ -153,8 +175,10 @@ func (r *racer) reportUnraced() {
 	}
 
 	for _, text := range []string{withApply, withRestore} {
-		// A saved log that is too short for a pairing has not raced in it.
-		if hasRun, wasTried := r.overlapped[text]; !hasRun && !r.reported[text] && (wasTried || !r.options.RepeatsRace) {
+		// A saved log may be too short for a pairing. Its race cannot have been in that pairing, so that needs no
+		// caveat.
+		hasRun, wasTried := r.overlapped[text]
+		if !hasRun && !r.reported[text] && (wasTried || !r.options.RepeatsRace) {
 			l.caveat("the race detector never saw " + text)
 		}
 	}
@@ -179,7 +203,7 @@ func (r *racer) reportUnraced() {
 	}
 }
 
-// raceLog tries one pairing at a time, and reports whether any calls have overlapped.
+// raceLog runs a script with each of the four pairings, and reports whether any calls have overlapped.
 func (r *racer) raceLog(s script) (hasRaced bool) {
 	r.dropFailingGetters(s)
 	for _, p := range []protocol.Pairing{{Persists: true}, {Persists: true, Restores: true}, {}, {Restores: true}} {
@@ -187,7 +211,8 @@ func (r *racer) raceLog(s script) (hasRaced bool) {
 			break
 		}
 
-		// The detector reports one race at an address. So the other getters run again without those that have raced.
+		// The detector reports only one race for an address. A getter that has raced is removed from r.getters, and the
+		// pairing runs again until no getter is removed.
 		for before := -1; before != len(r.getters) && !r.hung[pairingText(p)] && !r.isDone(); {
 			before = len(r.getters)
 			if p.Getters = r.getters; before == 0 && !p.Persists {
@@ -206,11 +231,14 @@ func (r *racer) raceLog(s script) (hasRaced bool) {
 	return hasRaced
 }
 
-// dropFailingGetters calls the getters alone, on a machine of their own: those calls fill its caches.
+// dropFailingGetters removes the getters that block or panic without any concurrency. It calls them on a machine of
+// their own, since such calls fill the machine's caches.
 func (r *racer) dropFailingGetters(s script) {
 	fails := func(getters ...protocol.Getter) bool {
 		return r.runPasses(s, protocol.Pairing{Getters: getters, IsSerial: true}, 1).failure != nil
 	}
+
+	// If the script also fails without getters, none of them is to blame.
 	if len(r.getters) == 0 || !fails(r.getters...) || fails() {
 		return
 	}
@@ -231,11 +259,11 @@ type raceTrial struct {
 	races         []race
 	hasOverlapped bool
 	failure       *session.Failure
-	// snapshots has those of earlier passes, by their numbers of entries.
+	// snapshots has the snapshots of earlier passes, by the number of entries in each.
 	snapshots map[int][]byte
 }
 
-// runPasses runs passes in a new process, since the detector reports each race only once.
+// runPasses runs passes of a pairing in a new process, since the detector reports each race only once in a process.
 func (r *racer) runPasses(s script, p protocol.Pairing, passes int) (t raceTrial) {
 	t.snapshots = map[int][]byte{}
 	var output raceOutput
@@ -247,6 +275,8 @@ func (r *racer) runPasses(s script, p protocol.Pairing, passes int) (t raceTrial
 
 	build := fsmprogram.RaceBuild{Getters: p.Getters, UserFile: r.program.Race.UserFile}
 	t.races = racesIn(&build, string(output.text))
+
+	// A getter that panics only during Restore has a race, even if the detector has not seen it.
 	if f := t.failure; f != nil && f.Response.Overlapped.Panicked != "" {
 		t.races = append(t.races, race{{method: f.Response.Overlapped.Panicked, verb: f.Text, isGetter: true,
 			frames: strings.Split(f.Response.Stack, ", ")}, {method: "Restore"}})
@@ -254,8 +284,10 @@ func (r *racer) runPasses(s script, p protocol.Pairing, passes int) (t raceTrial
 	return t
 }
 
+// runPass runs a script once with a pairing, and adds the outcome to t. The races go to the process's output.
 func (r *racer) runPass(s script, p protocol.Pairing, t *raceTrial) {
-	// OtherInit keeps each sync.Pool empty. A buffer that fmt or a codec passes on would order two calls.
+	// OtherInit keeps each sync.Pool empty. A pooled buffer of fmt or of a codec would synchronize two calls, and hide
+	// their race.
 	run := r.beginSession(&runResult{OtherInit: true})
 	defer func() {
 		if r.skipsCleanups {
@@ -264,13 +296,14 @@ func (r *racer) runPass(s script, p protocol.Pairing, t *raceTrial) {
 		run.Close()
 		r.skipsCleanups = r.skipsCleanups || run.CleanupFailed
 	}()
+
 	run.Limit = process.Limit{Time: callLimit}
 	if p.IsSerial && p.Getters != nil {
 		run.Limit = untilBlocked.limit()
 	}
 	t.failure = run.Do(session.Open{})
 
-	// Some passes keep a snapshot open for several entries.
+	// size is the number of entries in a step. Some passes keep a snapshot open for further entries.
 	size := 1 + len(s.Entries)/maxOverlaps
 	if p.Persists {
 		size += p.Pass / 2 % 3
@@ -279,10 +312,10 @@ func (r *racer) runPass(s script, p protocol.Pairing, t *raceTrial) {
 		step, entries := p, s.Entries[at:min(at+size, len(s.Entries))]
 		if s.UpTo(at).Commands() == 0 { // a machine may rely on a command before its first snapshot
 			entries = entries[:1]
-			if entries[0].IsConfiguration() || p.Persists && !p.Restores {
+			if entries[0].IsConfiguration() || (p.Persists && !p.Restores) {
 				step = protocol.Pairing{}
 			}
-		} else if n%2 == 1 { // Restore may skip a state that the machine has
+		} else if n%2 == 1 { // restore a later state, since Restore may skip a state that the machine has
 			step.Later = t.snapshots[at+len(entries)]
 		}
 		step.Keys = r.keysOf(entries[0])
@@ -305,7 +338,8 @@ func (r *racer) runPass(s script, p protocol.Pairing, t *raceTrial) {
 	}
 }
 
-// keysOf returns the first values in a command, so that getters ask for the record that it changes.
+// keysOf returns the first values in a command. They become arguments of getters, which then ask for the data that the
+// command changes.
 func (r *racer) keysOf(e entry) (keys []string) {
 	const most, largest = 4, 1 << 16 // a getter may take a number for a size
 	if r.program.Rewrite != nil && !e.IsConfiguration() {
@@ -319,12 +353,13 @@ func (r *racer) keysOf(e entry) (keys []string) {
 	return keys
 }
 
-// noteFailure enters the first failure of a pairing that does not run again.
+// noteFailure records the first failure of a pairing as a caveat. In the replay of a saved race, it makes the search
+// undecided if the race may have been in this pairing.
 func (r *racer) noteFailure(p protocol.Pairing, f *session.Failure) {
 	if text := pairingText(p); !r.reported[text] {
 		r.reported[text] = true
 		enter := r.ledger.caveat
-		if o := r.options; o.RepeatsRace && (p.Persists || o.FailOnRaces) { // a file does not name its pairing
+		if o := r.options; o.RepeatsRace && (p.Persists || o.FailOnRaces) { // a saved log does not name its pairing
 			enter = r.ledger.undecided
 		}
 		enter(fmt.Sprintf("a run of %s ended early (%s)", text, narrator{r.runner}.failureText(f)))

@@ -11,19 +11,32 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmprogram"
 )
 
+// This file parses the reports that Go's race detector prints. For each of a race's two stacks, it finds the method of
+// the machine that has made the access: Apply, Restore, Persist or a getter.
+
 const (
-	// These name the side of a race that is no known method.
-	someGetter, someGoroutine = "a getter", "another goroutine"
-	// maxRaceOutput limits what is kept of a process's reports.
+	// someGetter stands for a getter whose name the stack does not show.
+	someGetter = "a getter"
+	// someGoroutine stands for a goroutine that none of the raced calls has started.
+	someGoroutine = "another goroutine"
+	// maxRaceOutput limits the bytes that are kept of a process's reports.
 	maxRaceOutput = 4 << 20
-	// A report begins with one of the first two. The runtime's own check of maps ends the process.
-	raceHeader, mapHeader, raceFooter = "WARNING: DATA RACE\n", "fatal error: concurrent map ", "==================\n"
+	// raceHeader begins a report of the detector.
+	raceHeader = "WARNING: DATA RACE\n"
+	// mapHeader begins the report of the runtime's own check of maps, which ends the process.
+	mapHeader = "fatal error: concurrent map "
+	// raceFooter ends a report of the detector.
+	raceFooter = "==================\n"
 )
 
-// raceOutput collects the reports in the output of a process.
+// raceOutput is an io.Writer that keeps only the reports of races in the output of a process.
 type raceOutput struct {
-	line, text []byte
-	isOpen     bool
+	// line is the current line, until it is complete.
+	line []byte
+	// text has the reports so far.
+	text []byte
+	// isOpen is set inside a report.
+	isOpen bool
 }
 
 func (o *raceOutput) Write(p []byte) (int, error) {
@@ -43,15 +56,19 @@ func (o *raceOutput) Write(p []byte) (int, error) {
 
 // access is one side of a race.
 type access struct {
-	// method is the call that has made it, or "" if it is Lockstep's own. verb is as in "write".
-	method, verb string
-	// frames has the innermost frame and the user's.
-	// Go 1.27 leaves the line of a lookup m[k] out of its stack.
-	frames               []string
-	isGetter, inTestFile bool
+	// method names the call that has made the access. It is "" if Lockstep's own code has made it.
+	method string
+	// verb describes the access, such as "write".
+	verb string
+	// frames has the innermost frame, and the frames in the user's code. Go 1.27 leaves the line of a lookup m[k] out
+	// of its stack.
+	frames   []string
+	isGetter bool
+	// inTestFile is set if a fake in a test file has made the access.
+	inTestFile bool
 }
 
-// race has the reader first. Of two getters, that is one that writes.
+// race is a pair of accesses, with the reader (a getter or Persist) first. Of two getters, one that writes is first.
 type race [2]access
 
 var (
@@ -59,7 +76,7 @@ var (
 	framePattern  = regexp.MustCompile(`(?m)^ *(\S.*)\(.*\)\n\s+(.+):(\d+)(?: .*)?$`)
 	// racedPattern matches the functions through which package machine makes concurrent calls.
 	racedPattern = regexp.MustCompile(`/machine\.raced(Apply|Restore|Persist|Getter)\b`)
-	// decoration matches what "(*Store[...]).Get" has more than "Store.Get".
+	// decoration matches the characters that turn "Store.Get" into "(*Store[...]).Get".
 	decoration = regexp.MustCompile(`\[.*\]|[(*)]`)
 )
 
@@ -87,7 +104,8 @@ func racesIn(b *fsmprogram.RaceBuild, text string) (races []race) {
 		}
 	}
 
-	// The detector usually reports such a race first. The runtime shows only where the other call has got to.
+	// The detector usually reports a race on a map before the runtime ends the process. The runtime's dump is less
+	// exact: it shows only how far the other call has got.
 	if _, dump, isFatal := strings.Cut(text, mapHeader); isFatal && races == nil {
 		first, other := access{}, access{method: someGoroutine}
 		for i, stack := range strings.Split(dump, "\ngoroutine ")[1:] {
@@ -104,6 +122,7 @@ func racesIn(b *fsmprogram.RaceBuild, text string) (races []race) {
 
 func (a access) isWriter() bool { return a.method == "Apply" || a.method == "Restore" }
 
+// precedes reports whether a comes before other in a race.
 func (a access) precedes(other access) bool {
 	rank := func(a access) int {
 		order := []bool{a.isGetter && a.verb == "write", a.isGetter, a.method == "Persist", a.isWriter(), true}
@@ -112,12 +131,13 @@ func (a access) precedes(other access) bool {
 	return rank(a) < rank(other)
 }
 
-// accessOf describes a stack. A goroutine belongs to the call that has started it, which creation shows.
+// accessOf describes the access with a stack. creation is the stack that has started its goroutine: a goroutine belongs
+// to the call that has started it.
 func accessOf(b *fsmprogram.RaceBuild, verb, stack, creation string) access {
 	a := access{verb: verb, method: someGoroutine}
 	if m := racedPattern.FindStringSubmatch(stack + creation); m != nil {
 		a.method = m[1]
-	} else if strings.Contains(stack, "/_lockstep/") { // such as the walk through memory, or a cleanup
+	} else if strings.Contains(stack, "/_lockstep/") { // such as the reader of the state, or a cleanup
 		return access{}
 	}
 
@@ -125,6 +145,9 @@ func accessOf(b *fsmprogram.RaceBuild, verb, stack, creation string) access {
 	if len(b.Getters) == 1 {
 		getter = b.Getters[0].Name
 	}
+
+	// inTests says for each of the user's frames, from the innermost, whether it is in a test file. The frames from
+	// depth on are those of creation, and can only name the getter.
 	var inTests []bool
 	depth := len(framePattern.FindAllString(stack, -1))
 	for i, m := range framePattern.FindAllStringSubmatch(stack+creation, -1) {
@@ -137,7 +160,7 @@ func accessOf(b *fsmprogram.RaceBuild, verb, stack, creation string) access {
 		case i >= depth:
 		case strings.Contains(m[2], "/_lockstep/machine/sources/"):
 			return access{}
-		case i == 1 && strings.HasPrefix(function, "runtime.mapaccess1"): // it takes the place of its caller
+		case i == 1 && strings.HasPrefix(function, "runtime.mapaccess1"): // it replaces its caller's frame
 			a.frames = []string{"a lookup in a map, whose line this version of Go does not report"}
 		case file != "":
 			inTests = append(inTests, strings.HasSuffix(file, "_test.go"))
@@ -147,9 +170,10 @@ func accessOf(b *fsmprogram.RaceBuild, verb, stack, creation string) access {
 		}
 	}
 
-	// A stand-in may use other code of the user's. But an adapter that only calls the machine is no stand-in.
+	// A fake in a test file has made the access if it is the user's innermost frame, or if the user's real code has
+	// called it: the fake may itself use real code. An adapter in a test file that only calls the machine is no fake.
 	innermost := slices.Index(inTests, true)
-	a.inTestFile = innermost == 0 || innermost > 0 && slices.Contains(inTests[innermost:], false)
+	a.inTestFile = innermost == 0 || (innermost > 0 && slices.Contains(inTests[innermost:], false))
 	if a.isGetter = a.method == "Getter"; a.isGetter {
 		a.method = getter
 	}

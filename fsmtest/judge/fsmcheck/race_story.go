@@ -12,10 +12,16 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// raceShrinkTime limits the shrinking of the first race. Later ones get ever less.
+// This file turns a race that Go's race detector has found into a violation or a warning: it names the race, shrinks
+// its log, and words the report. The first access of a race is the reader, which is Persist or a getter. The second is
+// usually Apply or Restore.
+
+// raceShrinkTime limits the shrinking of the first race. The nth report gets 1/n of it.
 const raceShrinkTime = 10 * time.Second
 
-func (c race) inTestFile() bool   { return c[0].inTestFile || c[1].inTestFile }
+func (c race) inTestFile() bool { return c[0].inTestFile || c[1].inTestFile }
+
+// raftOverlaps reports whether raft itself makes the two calls concurrently, whatever the server does.
 func (c race) raftOverlaps() bool { return c[0].method == "Persist" && c[1].isWriter() }
 
 func (c race) severity(failOn bool) policy.Severity {
@@ -23,7 +29,8 @@ func (c race) severity(failOn bool) policy.Severity {
 		policy.AccessInTestFile: c.inTestFile(), policy.RaftOverlaps: c.raftOverlaps()}})
 }
 
-// acceptName returns the name by which a directive accepts c. That of a warning covers no violation.
+// acceptName returns the name by which a //lockstep:accept directive accepts c. Races that only warn have names of
+// their own, so that a directive for a warning hides no violation.
 func (c race) acceptName() accept.Finding {
 	switch reader := c[0].method; {
 	case c.inTestFile():
@@ -47,6 +54,7 @@ func (c race) headline() string {
 	return text
 }
 
+// pairingText describes the calls that a pairing makes concurrently.
 func pairingText(p protocol.Pairing) string {
 	reader, writer := "getters", "Apply"
 	if p.Persists {
@@ -58,7 +66,8 @@ func pairingText(p protocol.Pairing) string {
 	return reader + " concurrently with " + writer
 }
 
-// reportAll reports the races of a trial. If a stack lacks the frame of its getter, each getter runs by itself.
+// reportAll reports the races of one pairing. If a stack does not show which getter has raced, each getter runs again
+// by itself.
 func (r *racer) reportAll(s script, p protocol.Pairing, races []race) {
 	var unnamed []race
 	before := len(r.getters)
@@ -85,7 +94,8 @@ func (r *racer) reportAll(s script, p protocol.Pairing, races []race) {
 	}
 }
 
-// report shrinks and enters a race, unless its pair of methods is known. It need not recur: the detector has seen it.
+// report shrinks a race and adds it to the ledger, unless a race of the same two methods has been reported. Unlike
+// other findings, a race need not recur: the detector's report is proof.
 func (r *racer) report(s script, p protocol.Pairing, found race) {
 	l, key := r.ledger, found.headline()
 	if !found.inTestFile() {
@@ -101,7 +111,7 @@ func (r *racer) report(s script, p protocol.Pairing, found race) {
 		races := r.runPasses(shorter, p, searchPasses).races
 		i := slices.IndexFunc(races, func(c race) bool { return c.headline() == key })
 
-		// A replay does not race a log that fails by itself.
+		// A replay does not race a log that fails without concurrency, so such a log cannot be saved.
 		if i < 0 || r.runPasses(shorter, protocol.Pairing{IsSerial: true}, 1).failure != nil {
 			return shorter, false
 		}
@@ -120,14 +130,16 @@ func (r *racer) report(s script, p protocol.Pairing, found race) {
 	}
 }
 
+// describe returns the report of the race c, which the pairing p has shown in the script s.
 func (r *racer) describe(s script, p protocol.Pairing, c race) *Violation {
 	story := session.Story{Log: s.Entries,
 		Command: func(at int) string { return narrator{r.runner}.commandText(s.Entries[at], nil) }}
 	story.Print(s.Apply(0, len(s.Entries))...)
 	story.Add("at each step: %s", pairingText(p))
 
-	v := &Violation{Problem: fsmlog.Races, Key: c.headline(), Headline: c.headline(), Findings: []accept.Finding{c.acceptName()},
-		Steps: story.Steps, Log: fsmlog.FromScript(s, r.job.clock), Generated: generatedNumbers(s, r.inputs.IsGeneratedAt),
+	v := &Violation{Problem: fsmlog.Races, Key: c.headline(), Headline: c.headline(),
+		Findings: []accept.Finding{c.acceptName()}, Steps: story.Steps, Log: fsmlog.FromScript(s, r.job.clock),
+		Generated:   generatedNumbers(s, r.inputs.IsGeneratedAt),
 		NeedsFailOn: c.severity(r.options.FailOnRaces) != c.severity(false)}
 	v.Log.Name = r.job.name
 

@@ -142,7 +142,8 @@ func upgradeTable(t *testing.T) [][]string {
 	rows := [][]string{{"name", "finding", "result"}}
 	for _, r := range rules {
 		result := conditionalText(func(condition policy.Fact) policy.Severity {
-			x := upgradeTrial{versionPair: &versionPair{search: &upgradeSearch{failOnRollback: condition == policy.FailOnRollback}}}
+			x := upgradeTrial{versionPair: &versionPair{
+				search: &upgradeSearch{failOnRollback: condition == policy.FailOnRollback}}}
 			return x.severityOf(&mismatch{rule: r}, condition == policy.FailOnDifferences)
 		})
 		finding := r.headline

@@ -13,19 +13,24 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/relink"
 )
 
-// relinker is the relink.Sequence of a shrinker's best script.
+// Later commands often name the IDs that earlier commands were given, so removing an entry breaks the rest of a script.
+// Package relink shrinks such a script by rewriting those IDs. This file adapts a shrinker's script to that package.
+
+// relinker implements relink.Sequence for the best script of a shrinker.
 type relinker struct {
 	*runner
 	k *shrinker
 	// base returns the base run of that script.
 	base func() *runResult
-	// isCautious keeps recorded commands as they are, and makes no guesses.
+	// isCautious keeps recorded commands as they are, and rewrites no value merely because its field is named like a
+	// counter.
 	isCautious bool
 }
 
-// removeRanges is like that of the shrinker, but also removes entries that only advance a counter.
+// removeRanges is like shrinker.removeRanges, but also removes entries that only advance a counter.
 func (r relinker) removeRanges(retries int) {
-	// Plain removals mostly fail in a linked script, which is slow. But they may yet leave only recorded entries.
+	// Plain removals mostly fail in a script with such links, which is slow, so relinking comes first. But they may yet
+	// leave only recorded entries, so the first round does not rewrite those.
 	if r.mayRewrite() {
 		relink.Shrink(relinker{runner: r.runner, k: r.k, base: r.base, isCautious: true})
 	}
@@ -38,12 +43,14 @@ func (r relinker) removeRanges(retries int) {
 // counterName matches the fields that may hold a counter even if no reply shows it. Each guess costs a whole check.
 var counterName = regexp.MustCompile(`(?i)(ids?|rev|revision|version|seq|number)$`)
 
-// mayRewrite is false for a script of recorded entries. A rewritten one counts as generated, which weakens a finding.
+// mayRewrite reports whether there is time and a way to rewrite commands. It is false for a script with only recorded
+// entries: a rewritten entry counts as generated, which weakens a finding.
 func (r relinker) mayRewrite() bool {
 	mayRun := !r.isAbandoned() && time.Now().Before(r.k.deadline)
 	return mayRun && r.program.Rewrite != nil && r.inputs.HasGenerated(r.k.best)
 }
 
+// Steps describes each command by its kind, the values in it, and the values in its reply.
 func (r relinker) Steps() []relink.Step {
 	steps := make([]relink.Step, r.k.length())
 	for at, e := range r.k.best.Entries {
@@ -67,6 +74,7 @@ func (r relinker) Steps() []relink.Step {
 	return steps
 }
 
+// valuesOf returns the values in a reply that a later command may name.
 func (r relinker) valuesOf(reply session.Reply) relink.Reply {
 	values := relink.Reply{}
 	if !reply.IsRejected {
@@ -75,7 +83,7 @@ func (r relinker) valuesOf(reply session.Reply) relink.Reply {
 	return values
 }
 
-// addValues adds the first scalars of a reply, which may be the whole state.
+// addValues adds the first scalars of a reply to values. The limits matter because a reply may be the whole state.
 func (r relinker) addValues(values relink.Reply, path string, m *image.Image) {
 	const maxValues, maxText = 64, 1024
 	if m == nil || len(values) >= maxValues || len(m.Text) > maxText {
@@ -94,18 +102,19 @@ func (r relinker) addValues(values relink.Reply, path string, m *image.Image) {
 	}
 }
 
-// Try first applies the entries to a new machine, as far as edit needs their replies.
+// Try removes some entries, lets edit rewrite the later commands, and reports whether the finding still shows. edit may
+// need the new replies to earlier entries, so those are applied to a new machine on demand.
 func (r relinker) Try(gone relink.Removal, edit relink.Edit) bool {
 	if !r.mayRewrite() {
 		return false
 	}
 
 	s, shift := r.k.best.Without(gone.From, gone.To), gone.To-gone.From
-	ops := append(check.Ops{session.Open{}}, s.Apply(0, len(s.Entries))...) // they share the entries of s
+	ops := append(check.Ops{session.Open{}}, s.Apply(0, len(s.Entries))...) // these see the edits of s.Entries
 	run := &runResult{Environment: r.base().Environment, mayBeInvalid: true, ops: ops}
 	machine := r.beginSession(run)
 	replyOf := func(old int) relink.Reply {
-		if end := old - shift + 2; machine.Done < end && run.failure == nil { // with Open, and that entry
+		if end := old - shift + 2; machine.Done < end && run.failure == nil { // 2 for Open, and for that entry itself
 			run.failure = machine.Do(ops[machine.Done:end]...)
 		}
 		return r.valuesOf(machine.Replies[old-shift])

@@ -16,12 +16,15 @@ type Result struct {
 	Violations []*Violation
 	// Warnings are findings that fail no test.
 	Warnings []*Violation
-	// Undecided has the reasons, and Caveats what was skipped or guessed. Both are clauses without a full stop.
-	Undecided, Caveats []string
-	// MinorCaveats has those that a module's verdict has too, or that only concern speed.
-	// RaceCaveats has those about the race detector.
-	MinorCaveats, RaceCaveats []string
-	// Notes are such clauses too, about facts that need no report.
+	// Undecided has the reasons why the search cannot pass, as clauses without a full stop.
+	Undecided []string
+	// Caveats has such clauses about what was skipped or guessed.
+	Caveats []string
+	// MinorCaveats has the caveats that a module's verdict has too, or that only concern speed.
+	MinorCaveats []string
+	// RaceCaveats has the caveats about the race detector.
+	RaceCaveats []string
+	// Notes are clauses about facts that need no report, such as the slowest call.
 	Notes []string
 	Kinds []Kind
 	// Reached says for each of Program.Blocks whether an entry of a judged log has run it. It is nil after an Upgrade.
@@ -37,23 +40,33 @@ type Result struct {
 
 // Kind counts the entries of one kind of command in the judged logs.
 type Kind struct {
-	Name               string
-	Applied, Succeeded uint64
+	Name      string
+	Applied   uint64
+	Succeeded uint64
 }
 
 // Stats count the work of a search.
 type Stats struct {
-	// Given is the number of recorded or saved logs, and Reached the number of those for which the search had time.
-	Given, Reached int
-	// Judged counts the logs, of any source, that met their checks. Lost counts those that ended in a crash, a hang
-	// or a denial of the sandbox.
-	Judged, Lost int
-	// Entries counts the entries of the judged logs, and Succeeded those that the machine seems to have accepted.
-	Entries, Succeeded uint64
-	// Walked counts the entries that walks have tried, in search of logs to judge.
+	// Given is the number of recorded or saved logs.
+	Given int
+	// Reached is the number of given logs for which the search had time.
+	Reached int
+	// Judged counts the logs, of any source, whose checks have finished.
+	Judged int
+	// Lost counts the logs that could not be judged, because of a crash, a hang or a denial of the sandbox.
+	Lost int
+	// Entries counts the commands of the judged logs.
+	Entries uint64
+	// Succeeded counts the commands among those that the machine seems to have accepted.
+	Succeeded uint64
+	// Walked counts the generated entries that were applied without checks, in search of logs to judge.
 	Walked uint64
-	// Kills and FailedWrites count the faults whose outcome was judged, and Raced the logs under the race detector.
-	Kills, FailedWrites, Raced int
+	// Kills counts the injected kills whose outcome was judged.
+	Kills int
+	// FailedWrites counts the injected failures of writes whose outcome was judged.
+	FailedWrites int
+	// Raced counts the logs that have run under the race detector.
+	Raced int
 
 	Elapsed time.Duration
 }
@@ -64,7 +77,8 @@ type Violation struct {
 	Problem fsmlog.Problem
 	// Key is the same for each occurrence of the defect. It has no keys of maps.
 	Key string
-	// Findings has its names, one for each field that differs. Directives for all of them accept it.
+	// Findings has the names by which //lockstep:accept directives accept the defect, one for each field that differs.
+	// All of them are needed.
 	Findings []accept.Finding
 	// NeedsFailOn is set if it is a violation only because --fail-on names its Problem.
 	NeedsFailOn bool
@@ -80,29 +94,37 @@ type Violation struct {
 	Line string
 	// Frames has the user's innermost lines at a panic.
 	Frames []string
-	// Steps tell the log in words, with the calls of Snapshot and Restore in their places.
+	// Steps describe the log in words, with the calls of Snapshot and Restore in their places.
 	Steps []session.Step
 	// Differences show what differs, as in `values["a"]: absent in the original, "b" after Restore`.
 	Differences []string
 	// Advice has whole sentences, and lines of code that begin with two spaces.
 	Advice []string
-	// Log repeats the defect in a replay. ShrunkFrom is the number of commands with which it was found.
-	Log        fsmlog.Log
+	// Log repeats the defect in a replay.
+	Log fsmlog.Log
+	// ShrunkFrom is the number of commands in the log before it was shrunk.
 	ShrunkFrom int
 
-	// Field is set if only memory has shown the defect. Such violations follow the others.
+	// Field is set for a field difference, which only memory has shown. Such violations follow the others.
 	Field *Field
 
-	// causes names the places in which two versions differ with that log.
+	// causes has the cause and the alias of each mismatch that an upgrade's report shows.
 	causes []string
 }
 
-// Field is a row in the table of the fields that differ with no consequence found.
+// Field is a row in the table of fields: a field that has differed in memory, with no consequence found.
 type Field struct {
-	// Name is its declaration. Before and After are two values that it has had at Path.
-	Name, Path, Before, After string
-	// OtherPaths has its further places, without keys. One type may hold both a cache and data.
+	// Name is the field's declaration, such as "Hall.frozen".
+	Name string
+	// Path is one place at which the field has differed.
+	Path string
+	// Before is the value at Path in the check's first run.
+	Before string
+	// After is the value at Path in its second run.
+	After string
+	// OtherPaths has the further places at which the field has differed, without keys. One type may hold both a cache
+	// and data.
 	OtherPaths []string
-	// Suspected is set if it has differed before a violation.
+	// Suspected is set if the field has differed before a violation.
 	Suspected bool
 }

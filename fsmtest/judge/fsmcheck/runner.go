@@ -18,13 +18,19 @@ import (
 )
 
 const (
-	// callLimit is the time after which a call hangs. lockstepFSM may also wait for the process and TestMain to start.
-	callLimit, startLimit = 10 * time.Second, 90 * time.Second
-	// enoughBlockedRuns is the number of runs after which a slow Apply counts as blocked by an open snapshot.
+	// callLimit is the time after which a call counts as hung.
+	callLimit = 10 * time.Second
+	// startLimit replaces callLimit for the first call of a process, which also waits for package initialization and
+	// TestMain.
+	startLimit = 90 * time.Second
+	// enoughBlockedRuns is the number of runs with a slow call during an open snapshot, after which the snapshot is
+	// assumed to block such calls. Later runs wait only briefly for them.
 	enoughBlockedRuns = 3
 )
 
-// runner makes the runs of one job, and remembers what they show of the machine in general.
+// runner makes the runs of one worker. A run is a list of operations, such as "create a machine, apply these entries,
+// take a snapshot", which package session sends to the user's test binary. The runner keeps that binary's process
+// between runs, and remembers what the runs show about the machine in general.
 type runner struct {
 	ctx    context.Context
 	search *search
@@ -38,23 +44,31 @@ type runner struct {
 	baseline
 
 	// isolated gives each machine a process of its own.
-	isolated   bool
+	isolated bool
+	// hangPolicy says how long to wait for a blocked call.
 	hangPolicy hangPolicy
-	// blockedRuns counts those in which an open snapshot has blocked a call.
+	// blockedRuns counts the runs in which an open snapshot has blocked a call.
 	blockedRuns int
 	// crashes counts the calls at which a process has ended by itself.
 	crashes int
-	// explorer is nil until the first generated log.
+	// explorer looks for generated logs that are worth judging. It is nil until the first job for such a log.
 	explorer *walk.Explorer
 
-	// job is the current log, and logs its number among this runner's generated logs, or else among the others.
-	job                                 job
-	logNumber, generatedLogs, otherLogs int
-	// entriesKnownGood is set once a machine has applied all entries of the current log.
+	// job has the current log.
+	job job
+	// logNumber is the current log's number, from 1: generatedLogs for a generated log, and otherLogs for any other.
+	logNumber int
+	// generatedLogs counts the generated logs that this runner has begun.
+	generatedLogs int
+	// otherLogs counts the other logs that it has begun.
+	otherLogs int
+	// entriesKnownGood is set once a machine has applied all entries of the current log. A crash at one of them is then
+	// a defect, and no reaction to an invalid entry.
 	entriesKnownGood bool
-	// restoreCache has the results of resave for the current log.
+	// restoreCache has the results of restoreAndSave in the current log, by the bytes of the snapshot.
 	restoreCache map[string]*runResult
-	// abandoned ends the current log. Until resume clears it, each run fails at once.
+	// abandoned says why the current log cannot be judged any further, or is nil. Until clearAbandoned resets it, each
+	// run fails at once.
 	abandoned *abandonment
 }
 
@@ -64,9 +78,9 @@ type settings struct {
 	properties check.PropertyCalls
 	// watchesFiles looks for plain files that the entries change.
 	watchesFiles bool
-	// covers asks for the blocks that each entry runs.
+	// covers asks for the blocks of code that each entry runs.
 	covers bool
-	// mayBeInvalid is policy.MayBeInvalid.
+	// mayBeInvalid is set if the run has generated entries, which may lead to a state that no server reaches.
 	mayBeInvalid bool
 }
 
@@ -75,13 +89,13 @@ type runResult struct {
 	session.Outcome
 	settings
 	ops check.Ops
-	// failure has ended the run early, or is nil.
+	// failure is the failure that has ended the run early, or nil.
 	failure *session.Failure
 	// suspects has the differences in memory that the run's last comparison with a base run has shown.
 	suspects []*finding
-	// emptyStateError is the error of Snapshot that excuseEmptyState has taken out of failure, or nil.
+	// emptyStateError is the error of Snapshot that ignoreEmptyStateError has taken out of failure, or nil.
 	emptyStateError *session.Failure
-	// unjudged says why its fault could not be judged, or is "".
+	// unjudged is the reason why the run's injected fault could not be judged, or "".
 	unjudged policy.Fact
 }
 
@@ -114,7 +128,8 @@ func (s *search) processConfig(dir string) process.Config {
 		Output: s.options.Output, VariesFixtures: s.fixtures.Varies, FixtureJumps: s.fixtures.Jumps}
 }
 
-// probeFixtures decides how test files are initialized. It must precede all jobs.
+// probeFixtures decides whether the package variables of test files can get the same random numbers and clock in all
+// processes. It must precede all workers.
 func (s *search) probeFixtures(ctx context.Context, scratch string) {
 	fixtures, caveats := session.ProbeFixtures(ctx, s.processConfig(filepath.Join(scratch, "job0")), startLimit)
 	s.fixtures = fixtures
@@ -130,13 +145,14 @@ func (s *search) newRunner(ctx context.Context, dir string) *runner {
 		host: session.Host{Config: s.processConfig(dir)}}
 }
 
+// close ends the runner's process, and merges what the runner has learned into the search.
 func (rn *runner) close() {
 	rn.host.Stop()
 	_ = session.RemoveAll(rn.host.Dir) // the caller removes the scratch directory
 	rn.search.update(func() { rn.search.observed.add(&rn.baseline) })
 }
 
-// startJob makes a log the current one.
+// startJob makes the log of a job the current log.
 func (rn *runner) startJob(next job) {
 	rn.job = next
 	counter := &rn.otherLogs
@@ -151,7 +167,7 @@ func (rn *runner) startJob(next job) {
 	rn.host.Recycle()
 }
 
-// play runs a script on new machines.
+// play runs a script on new machines, in the way that r describes.
 func (rn *runner) play(s script, r *check.Run) *runResult {
 	return rn.playWith(s, r, settings{Environment: r.Environment, properties: r.Properties})
 }
@@ -163,8 +179,9 @@ func (rn *runner) playWith(s script, r *check.Run, how settings) *runResult {
 	})
 }
 
-// inCurrentProcess returns an earlier result of a run, which may be nil, and repeats the run if its process has ended.
-// Only check.NewProcess knows what may differ between processes.
+// inCurrentProcess returns an earlier result of a run, which may be nil. If the process of that run has ended, it
+// repeats the run, so that it can be compared with the next. Only check.NewProcess knows what may differ between
+// processes.
 func (rn *runner) inCurrentProcess(s script, r *check.Run, earlier *runResult) *runResult {
 	if earlier == nil || earlier.failure != nil || rn.isolated || rn.host.StillRuns(&earlier.Outcome) {
 		return earlier
@@ -189,7 +206,7 @@ func (rn *runner) execute(how settings, ops ...session.Op) *runResult {
 	return run
 }
 
-// beginSession returns the session for a run. finish must follow.
+// beginSession returns the session for a run. endSession must follow.
 func (rn *runner) beginSession(run *runResult) *session.Session {
 	o := session.Options{Environment: run.Environment, WatchesFiles: run.watchesFiles, Isolated: rn.isolated,
 		Clock: rn.job.clock, Limit: rn.hangPolicy.limit(), StartTime: startLimit, OverlapTime: 500 * time.Millisecond,
@@ -197,8 +214,9 @@ func (rn *runner) beginSession(run *runResult) *session.Session {
 		MayChangeEntries: func() bool { return rn.options.Accepted.Accepts(changedEntry) },
 		OnTiming:         func(t session.Timing) { rn.search.pace.add(rn.program, t) }}
 
-	// The constructor may choose a port, so each job has other random numbers.
+	// The constructor may choose a random port, so each worker gets other random numbers.
 	o.Seed = uint64(crc32.ChecksumIEEE([]byte(filepath.Base(rn.host.Dir))))
+
 	if rn.blockedRuns >= enoughBlockedRuns {
 		o.OverlapTime = 20 * time.Millisecond
 	}
@@ -207,10 +225,11 @@ func (rn *runner) beginSession(run *runResult) *session.Session {
 		rn.ledger.update(func() { o.SkippedResults = rn.ledger.liveResults })
 	}
 	if run.failsWrite() {
-		o.Limit = untilBlocked.limit() // so may a machine that wants to be stopped
+		o.Limit = untilBlocked.limit() // after a failed write, a machine may block until it is stopped
 	}
 
-	// A story must name the entry at which a process has ended. So only runs that are likely to pass are pipelined.
+	// Sending several entries in one request is faster. But if the process ends, it is unknown at which entry, and a
+	// report must name that. So only runs that are likely to pass are pipelined.
 	switch {
 	case run.dropsSnapshots(), run.properties == check.AfterEachCall:
 	case rn.entriesKnownGood && !rn.isolated:
@@ -221,9 +240,10 @@ func (rn *runner) beginSession(run *runResult) *session.Session {
 	return session.New(rn.ctx, &rn.host, o)
 }
 
-// endSession ends the session of a run, and draws the conclusions that do not depend on a check.
+// endSession ends the session of a run, and draws the conclusions that do not depend on a check. It may abandon the
+// log.
 func (rn *runner) endSession(run *runResult, s *session.Session) {
-	run.Outcome = s.Outcome // a denial in the last cleanup has caused nothing
+	run.Outcome = s.Outcome // copied before Close, since a denial in the last cleanup has caused nothing
 
 	// After a failed write, a machine may stop in any way.
 	if run.failsWrite() && run.hasFault() && !run.failure.Is(session.HostError) {
@@ -232,7 +252,7 @@ func (rn *runner) endSession(run *runResult, s *session.Session) {
 	}
 
 	s.Close()
-	if !run.WatchesChanges { // a damaged machine says nothing about others
+	if !run.WatchesChanges { // a machine after a fault says nothing about others
 		rn.learnFrom(run, s)
 	}
 	for _, f := range ordered.Add(run.Unanswered, run.failure) {
@@ -243,6 +263,7 @@ func (rn *runner) endSession(run *runResult, s *session.Session) {
 	}
 }
 
+// learnFrom adds what a run has shown about the machine in general to the baseline and the caveats.
 func (rn *runner) learnFrom(run *runResult, s *session.Session) {
 	for _, state := range run.States {
 		rn.noteState(state)
@@ -262,13 +283,13 @@ func (rn *runner) learnFrom(run *runResult, s *session.Session) {
 	}
 }
 
-// restoreAndSave restores a snapshot into a new machine, and returns its state and its own snapshot.
+// restoreAndSave restores a snapshot into a new machine, reads the state, and takes a snapshot again.
 func (rn *runner) restoreAndSave(saved []byte) *runResult {
 	return rn.execute(settings{}, session.Open{}, session.Restore{Data: saved},
 		session.CaptureEnd, session.FinalSnapshot{})
 }
 
-// restoreAndSaveOnce is like resave, but remembers its results.
+// restoreAndSaveOnce is like restoreAndSave, but caches its results.
 func (rn *runner) restoreAndSaveOnce(saved []byte) *runResult {
 	if rn.restoreCache[string(saved)] == nil {
 		rn.restoreCache[string(saved)] = rn.restoreAndSave(saved)
@@ -289,6 +310,7 @@ func (rn *runner) isolate(reason string) {
 // inNewProcesses calls f while each machine gets a process of its own.
 func (rn *runner) inNewProcesses(f func()) { rn.withIsolation(true, f) }
 
+// withIsolation calls f with another value of rn.isolated, and with an empty restoreCache.
 func (rn *runner) withIsolation(isolated bool, f func()) {
 	wasIsolated, resaved := rn.isolated, rn.restoreCache
 	rn.isolated, rn.restoreCache = isolated, map[string]*runResult{}

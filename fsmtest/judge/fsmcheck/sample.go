@@ -8,25 +8,30 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/walk"
 )
 
-// A generated log that reaches nothing new meets the basic checks, and a sample of the others. One that shows anything
-// meets those that it has skipped before that is reported, since an earlier check may name the cause.
+// Running every check on every generated log would be slow. So a generated log that reaches no new code gets the basic
+// checks, and a random sample of the others. If one of those finds anything, the skipped checks run before the finding
+// is reported, since an earlier check may name the cause.
 
-// sampleShare says that such a log meets one in so many of the other checks.
+// sampleShare means that such a log gets one in so many of the checks that are not basic.
 const sampleShare = 4
 
-// checkSample is the state of the checks of one log.
+// checkSample says which checks the current log gets.
 type checkSample struct {
-	// isPartial is set while checks may be skipped. Without random, all but the basic ones are.
+	// isPartial is set while checks may be skipped.
 	isPartial bool
-	random    *rand.Rand
-	skipped   []func()
-	// hasNewGoal is set if the log gets the costly checks too.
+	// random chooses the checks that run anyway. If it is nil, only the basic checks run.
+	random *rand.Rand
+	// skipped has a function for each skipped check, in order.
+	skipped []func()
+	// hasNewGoal is set if the log reaches code or a kind of command that has not had all checks. The log then gets the
+	// costly checks too.
 	hasNewGoal bool
-	// isRunningSkipped is set while the skipped checks run. The end of the time must not lose what has been seen.
+	// isRunningSkipped is set during runSkipped. The deadline does not apply then, since it would lose the pending
+	// finding.
 	isRunningSkipped bool
 }
 
-// depth says which checks the log has met so far.
+// depth says which checks the log has had so far.
 func (x *checkSample) depth() walk.Depth {
 	switch {
 	case x.isPartial:
@@ -37,7 +42,7 @@ func (x *checkSample) depth() walk.Depth {
 	return walk.UsualChecks
 }
 
-// chooseChecks begins the sample of the current log, from its plain run. Without probes, any log may reach new code.
+// chooseChecks sets the sample for the current log, from the coverage of its uninterrupted run.
 func (j *judge) chooseChecks(s script, plain *runResult) {
 	frontier := j.search.frontier
 	j.sample = checkSample{hasNewGoal: j.options.hasWalks() &&
@@ -45,6 +50,7 @@ func (j *judge) chooseChecks(s script, plain *runResult) {
 
 	switch d := j.job.proposal.Depth; {
 	case !j.job.isGenerated(), len(j.program.Blocks) == 0, d == walk.AllChecks:
+		// Nothing is skipped. In a binary without coverage probes, any log may reach new code.
 	case d == walk.BasicChecks:
 		j.sample.isPartial = true
 	case !j.sample.hasNewGoal && j.logNumber > check.FirstLogs:
@@ -53,7 +59,7 @@ func (j *judge) chooseChecks(s script, plain *runResult) {
 	}
 }
 
-// runIfSampled runs a check that is not basic, unless the log skips it. It reports whether it has run.
+// runIfSampled runs a check that is not basic, unless the log skips it. It reports whether the check has run.
 func (j *judge) runIfSampled(run func()) bool {
 	if x := &j.sample; x.isPartial && (x.random == nil || x.random.IntN(sampleShare) > 0) {
 		x.skipped = append(x.skipped, run)
@@ -68,16 +74,21 @@ func (j *judge) runSkipped() {
 	if !j.sample.isPartial {
 		return
 	}
-	skipped, accepted := j.sample.skipped, j.entriesKnownGood
+
+	skipped, wereKnownGood := j.sample.skipped, j.entriesKnownGood
 	j.sample = checkSample{hasNewGoal: j.sample.hasNewGoal, isRunningSkipped: true}
 	for _, run := range skipped {
 		if j.entriesKnownGood = true; !j.isDone() {
 			run()
 		}
+
+		// An abandoned log could not confirm the pending finding.
 		if a := j.abandoned; j.clearAbandoned() {
 			j.postponed = a
 			break
 		}
 	}
-	j.sample.isRunningSkipped, j.entriesKnownGood = false, accepted
+
+	j.sample.isRunningSkipped = false
+	j.entriesKnownGood = wereKnownGood
 }

@@ -18,7 +18,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 )
 
-// Search judges the given logs, mixes of them and generated logs, until a limit of o or a violation ends it.
+// Search looks for the defects of the raft.FSM in a test binary. It judges the given logs, mixes of them and generated
+// logs, until a limit of o or a violation ends it.
 //
 // Its error wraps sandbox.ErrUnavailable if the host has no sandbox. If ctx ends, it returns the result so far.
 func Search(ctx context.Context, p *fsmprogram.Program, logs []fsmlog.Log, o Options) (*Result, error) {
@@ -43,16 +44,16 @@ func Replay(ctx context.Context, p *fsmprogram.Program, logs []fsmlog.Log, o Opt
 	return Search(ctx, p, logs, o.forReplay())
 }
 
-// search is what the jobs of a search share.
+// search is the state that the workers of a search share. A worker is a goroutine that runs one job after another.
 type search struct {
 	program *fsmprogram.Program
 	options *Options
-	// fixtures says how test files are initialized. It is set before the first job.
+	// fixtures says how test files are initialized. It is set before the first worker starts.
 	fixtures session.Fixtures
-	// needsIsolation is set once a job has found that machines cannot share a process.
+	// needsIsolation is set once a worker has found that machines cannot share a process.
 	needsIsolation atomic.Bool
 
-	// These have locks of their own, and call nothing of the search.
+	// These four have locks of their own, and call nothing of the search.
 	ledger   *ledger
 	frontier *walk.Frontier
 	mixer    *fsmlog.Mixer
@@ -66,9 +67,12 @@ type search struct {
 	mu       sync.Mutex
 	schedule schedule.Schedule
 	sources
-	tally    *tally
+	// tally counts the judged logs and entries.
+	tally *tally
+	// observed merges what the workers that have ended have learned about the machine.
 	observed baselineSummary
-	races    raceQueue
+	// races has the logs for the race detector.
+	races raceQueue
 }
 
 func newSearch(p *fsmprogram.Program, logs []fsmlog.Log, o Options) *search {
@@ -90,7 +94,8 @@ func (s *search) update(change func()) {
 	change()
 }
 
-// runWorkers validates logs, and calls work on a goroutine for each job. It returns an error only if there is no result.
+// runWorkers validates logs, calls work on Options.Jobs goroutines, and waits for them. It returns an error only if
+// there is no result to report.
 func (s *search) runWorkers(ctx context.Context, logs []fsmlog.Log,
 	work func(ctx context.Context, name string) error) error {
 	for _, log := range logs {
@@ -99,8 +104,8 @@ func (s *search) runWorkers(ctx context.Context, logs []fsmlog.Log,
 		}
 	}
 
-	// Most searches have a small live heap, which the collector would scan all the time. Unlike a higher GOGC, memory
-	// that is never touched adds only a constant to that of a large state.
+	// Most searches have a small live heap, which the garbage collector would scan all the time. An untouched
+	// allocation makes collections rarer. Unlike a higher GOGC, it adds only a constant to the heap of a large state.
 	const ballast = 32 << 20
 	defer runtime.KeepAlive(make([]byte, ballast))
 
@@ -117,7 +122,7 @@ func (s *search) runWorkers(ctx context.Context, logs []fsmlog.Log,
 	stats.Reached -= s.given.unfinished
 	if ctx.Err() != nil {
 		l.undecided("the search was interrupted")
-		if stats.Judged+stats.Lost < stats.Given { // the other logs may have any kind
+		if stats.Judged+stats.Lost < stats.Given { // the unjudged logs may have any kind, so omit the counts
 			s.tally.kinds = nil
 		}
 	} else if err != nil && len(l.violations)+len(l.fieldTable) == 0 {
@@ -128,8 +133,8 @@ func (s *search) runWorkers(ctx context.Context, logs []fsmlog.Log,
 	return nil
 }
 
-// errorUnlessDenied returns the error of a first machine. What the sandbox has denied may work outside of it, so that only
-// makes the search undecided.
+// errorUnlessDenied returns err, the failure to create the first machine, unless that has followed a denial of the
+// sandbox. The denied action may work outside of the sandbox, so the search is then only undecided.
 func (s *search) errorUnlessDenied(a *abandonment, err error) error {
 	if !a.is(startDenied) {
 		return err

@@ -9,10 +9,17 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmprogram"
 )
 
+// The judge never runs the user's server, the program around the raft.FSM. But some checks depend on how the server
+// uses raft, and the build looks for those lines in its source. This file applies them, above all the option
+// NoSnapshotRestoreOnStart, with which a restart skips Restore.
+//
+// A line may be in doubt, as when the option is not constant or may belong to another program. Restarts are then tried
+// both with and without Restore, and a finding that needs only one of the two may be just a warning.
+
 const setsSkipOption = "sets NoSnapshotRestoreOnStart"
 
-// lineAdvice names a line of the server in a finding, or returns nil. The finding onlyWarns if the doubt has limited
-// its severity.
+// lineAdvice returns the sentence of a report that names a line of the server, or nil if there is no such line.
+// onlyWarns is set if the finding is a warning, which a doubt about the line then explains.
 func lineAdvice(l fsmprogram.ServerLine, action string, onlyWarns bool) []string {
 	if l.At == "" {
 		return nil
@@ -35,25 +42,29 @@ func untriedCaveat(l fsmprogram.ServerLine, hasFolder bool) string {
 		"unless your server restores it", cause, l.At)
 }
 
-// skipsRestore returns check.Context.SkipsRestore. Like triesBothStarts, it is false before keepsState.
+// skipsRestore reports whether restarts skip Restore: the server may set the option, and the machine keeps data on its
+// disk. Like triesBothStarts, it is false until learnKeptState has seen such data.
 func (rn *runner) skipsRestore() bool {
 	return rn.hasKeptState && rn.program.SkipsRestoreOnStart.MayApply()
 }
 
-// triesBothStarts returns check.Context.TriesBothStarts.
+// triesBothStarts reports whether restarts are tried both with and without Restore, since the option's line is in
+// doubt.
 func (rn *runner) triesBothStarts() bool {
 	return rn.hasKeptState && rn.program.SkipsRestoreOnStart.Doubt != ""
 }
 
-// doubtsStart is policy.DoubtfulStart, for a start from a snapshot that has failed. Another program's line is no excuse
-// for a start with Restore. Nor is any choice of the server's if both starts fail.
+// doubtsStart reports whether a start that has failed, with a snapshot in raft's store, is one that the server may
+// never make. skipsRestore describes that start, and otherFails tries the opposite.
 func (rn *runner) doubtsStart(skipsRestore bool, otherFails func() bool) bool {
 	switch {
 	case !rn.triesBothStarts():
 		return false
-	case rn.program.SkipsRestoreOnStart.MayApply():
+	case rn.program.SkipsRestoreOnStart.MayApply(): // if both starts fail, the server's choice does not matter
 		return !otherFails()
 	}
+
+	// The line seems to belong to another program, which is no excuse for a start with Restore.
 	return skipsRestore
 }
 
@@ -65,7 +76,7 @@ func dependsOnSkipOption(c *check.Check, run *runResult) bool {
 	return c.OtherStart() != nil
 }
 
-// hasDoubtfulStart is policy.DoubtfulStart.
+// hasDoubtfulStart reports whether the comparison's findings need a start that the server may never make.
 func (c *comparison) hasDoubtfulStart() bool {
 	if c.isDoubtful == nil {
 		depends := dependsOnSkipOption(c.check, c.other)

@@ -8,7 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/ddmin"
 )
 
-// shrinker removes the entries that a finding does not need.
+// shrinker removes the entries that a finding does not need from its script, which is a log with the position of a
+// snapshot.
 type shrinker struct {
 	// best is the shortest script that has failed.
 	best script
@@ -17,6 +18,7 @@ type shrinker struct {
 	deadline time.Time
 }
 
+// try makes s the best script if it still fails, and reports whether it does. After the deadline, it runs nothing.
 func (k *shrinker) try(s script) bool {
 	if time.Now().After(k.deadline) {
 		return false
@@ -30,7 +32,8 @@ func (k *shrinker) try(s script) bool {
 
 func (k *shrinker) length() int { return len(k.best.Entries) }
 
-// removeRanges tries ranges of ever smaller sizes. A script that fails only sometimes gets retries.
+// removeRanges tries to remove ranges of ever smaller sizes. Each script gets retries further runs, for a finding that
+// appears only sometimes.
 func (k *shrinker) removeRanges(retries int) {
 	for from, to := range ddmin.Minimal(k.length) {
 		if time.Now().After(k.deadline) {
@@ -61,7 +64,7 @@ func (k *shrinker) removeBlocks() {
 	}
 }
 
-// removePairs shrinks a short script further. Some entries can go only together, such as two that cancel out.
+// removePairs shrinks a short script further. Some entries can be removed only together, such as two that cancel out.
 func (k *shrinker) removePairs() {
 	const short = 12
 	if k.length() > short {
@@ -75,7 +78,8 @@ func (k *shrinker) removePairs() {
 	}
 }
 
-// removeTermsAndGaps tries one term, and no gaps. The story shows those that the finding needs.
+// removeTermsAndGaps tries to give all entries one term, and then to close the gaps between their indexes. So a report
+// shows only the changes of leader and the gaps that the finding needs.
 func (k *shrinker) removeTermsAndGaps() {
 	for _, even := range []func(e *entry, before entry){
 		func(e *entry, before entry) { e.Term = before.Term },

@@ -5,16 +5,17 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/schedule"
 )
 
-// source supplies one sort of job. Package schedule decides whose turn it is. The search's lock guards a source's
-// counters, and is held during isReady and next.
+// source supplies the jobs of a search that are of one sort, such as judging the recorded logs or injecting faults.
+// Package schedule decides which source is next. The search's lock guards a source's counters, and is held during
+// isReady and next.
 type source interface {
 	// isReady reports whether next may have a job.
 	isReady() bool
-	// next returns a job, and the steps that it counts as.
+	// next returns a job, and its cost in steps of the search's budget. ok is false if there is none after all.
 	next() (j job, steps int, ok bool)
 	// run does a job that next has returned.
 	run(*judge, job) error
-	// caveats says what the source has left out. All jobs have ended.
+	// caveats returns clauses for the verdict that say what the source has left out. All workers have ended.
 	caveats() []string
 }
 

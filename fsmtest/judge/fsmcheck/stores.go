@@ -7,7 +7,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// aliasesOf returns the other areas under which a directive may accept a difference in a store.
+// This file has the special cases for differences inside the machine's databases. A difference is "provisional" if it
+// is in a row of goleveldb: such rows only warn, unless a reply or a snapshot shows the difference too. An area is a
+// path in the state without its keys, and is the subject of a //lockstep:accept directive.
+
+// aliasesOf returns the other areas under which a directive may accept a difference in a database. Those are the
+// database's internals that hold the same data, and for goleveldb the bytes of the snapshot.
 func aliasesOf(d image.Difference) (areas []string) {
 	for _, kind := range d.Aliases() {
 		areas = append(areas, areaOf(image.Difference{Kind: kind}))
@@ -18,7 +23,7 @@ func aliasesOf(d image.Difference) (areas []string) {
 	return areas
 }
 
-// acceptsAlias reports whether the owner has accepted the difference d of f under another name.
+// acceptsAlias reports whether the user has accepted the difference d of f under another name.
 func (l *ledger) acceptsAlias(f *finding, d image.Difference) bool {
 	return slices.ContainsFunc(aliasesOf(d), func(area string) bool {
 		alias := *f
@@ -31,29 +36,32 @@ func (l *ledger) acceptsAlias(f *finding, d image.Difference) bool {
 	})
 }
 
-// markIfHidesDatabase returns the name of some differences for a report, which must know whether it would hide a database. The
-// bytes of snapshots are all that shows an unread one. A name with shapes covers no rows.
+// markIfHidesDatabase returns the name of some differences with HidesDatabase set if its directive would stop the
+// comparison of a whole database. A report does not offer such a directive. For a database that cannot be read, the
+// bytes of snapshots are all that is compared. A directive with shapes covers only memory, and so never hides a
+// database's rows.
 func markIfHidesDatabase(name accept.Finding, s *image.Survey, differences ...image.Difference) accept.Finding {
-	name.HidesDatabase = name.Subject == bytesArea && s.Store ||
-		name.Shapes == 0 && slices.ContainsFunc(differences, image.Difference.NamesDatabase)
+	name.HidesDatabase = (name.Subject == bytesArea && s.Store) ||
+		(name.Shapes == 0 && slices.ContainsFunc(differences, image.Difference.NamesDatabase))
 	return name
 }
 
-// mayHaveStaleBatch reports whether rows were read through a batch that is older than a Restore. One of goleveldb keeps
-// its contents when it is written, so it then seems pending. If it really is, a later snapshot shows that.
+// mayHaveStaleBatch reports whether the other run's rows were read through a leveldb.Batch that is older than a
+// Restore. Such a batch keeps its contents after it is written, so its old writes seem to be pending. If they really
+// are, a later snapshot shows that.
 func (c *comparison) mayHaveStaleBatch() bool {
 	hasBatch := func(s image.Survey) bool { return slices.Contains(s.Uncommitted, "leveldb.Batch") }
 	return c.check.Overwrites && slices.ContainsFunc(c.other.States[0].Surveys, hasBatch)
 }
 
-// provisionalFindings returns the warnings of provisional rows.
+// provisionalFindings returns the findings so far that are differences in rows of goleveldb.
 func (c *comparison) provisionalFindings() []*finding {
 	isOther := func(f *finding) bool { return f.failure != nil || !f.differences[0].Provisional }
 	return slices.DeleteFunc(slices.Clone(c.found), isOther)
 }
 
-// pendingWrites is like observations.pendingWrites. The old version cannot be fixed, so it counts only if no snapshot
-// shows its state.
+// pendingWrites returns a reason to leave an upgrade undecided if uncommitted writes have kept a database from being
+// read. The user cannot fix the old version, so that counts only if no snapshot shows its state either.
 func (us *upgradeSearch) pendingWrites() []string {
 	if len(us.ledger.violations) > 0 {
 		return nil
@@ -64,7 +72,7 @@ func (us *upgradeSearch) pendingWrites() []string {
 	return us.newer.observed.pendingWrites()
 }
 
-// withoutProvisional returns the differences that may decide about others.
+// withoutProvisional returns the differences outside goleveldb, which are certain enough to base other decisions on.
 func withoutProvisional(all []image.Difference) []image.Difference {
 	return slices.DeleteFunc(slices.Clone(all), func(d image.Difference) bool { return d.Provisional })
 }

@@ -90,7 +90,8 @@ func TestNamesThatHideADatabase(t *testing.T) {
 		{kind: bytesArea},
 	} {
 		d := image.Difference{Kind: c.kind, Resident: c.kind != bytesArea}
-		if got := markIfHidesDatabase(NameOf(accept.Restore, d), &image.Survey{Store: c.isUnread}, d); got.HidesDatabase != c.want {
+		got := markIfHidesDatabase(NameOf(accept.Restore, d), &image.Survey{Store: c.isUnread}, d)
+		if got.HidesDatabase != c.want {
 			t.Errorf("%+v: got %t", c, got.HidesDatabase)
 		}
 	}

@@ -20,15 +20,21 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
+// This file words a confirmed finding for the user, as a Violation: a headline, the story (the calls that lead to the
+// defect), the values that differ, and advice. A finding comes from a check, which compares a base run with another run
+// that differs in one respect.
+
+// shownDifferences limits the lines that show differing values.
 const shownDifferences = 5
 
 // narrator words the findings of a runner.
 type narrator struct{ *runner }
 
-// describe tells a finding to the user.
+// describe returns the report of a finding.
 func (nr narrator) describe(f *finding) *Violation {
 	v := &Violation{Problem: f.problem(), Key: f.key().String(), Headline: nr.headline(f), Line: f.check.Site.Line,
-		Steps: nr.steps(f), Advice: nr.advice(f), Log: fsmlog.FromScript(f.script, nr.job.clock), ShrunkFrom: f.shrunkFrom}
+		Steps: nr.steps(f), Advice: nr.advice(f), Log: fsmlog.FromScript(f.script, nr.job.clock),
+		ShrunkFrom: f.shrunkFrom}
 	v.Advice = slices.Concat(nr.serverAdvice(f), v.Advice, f.denials().advice(f.failure))
 	v.Log.Name = nr.job.name
 	v.NeedsFailOn = f.isPanicOfEntry() && nr.options.FailOnPanics
@@ -59,7 +65,8 @@ func (nr narrator) describe(f *finding) *Violation {
 	return v
 }
 
-// describeFieldDiff tells a difference in memory, without the others of its runs.
+// describeFieldDiff returns the report of a field that differs only in memory. It leaves out the other findings of the
+// same runs, since each field has its own row in the table of fields.
 func (nr narrator) describeFieldDiff(f finding) *Violation {
 	f.related = nil
 	v := nr.describe(&f)
@@ -72,7 +79,8 @@ func (nr narrator) describeFieldDiff(f finding) *Violation {
 	return v
 }
 
-// differenceLines gives each finding a line before any gets its second.
+// differenceLines returns lines that show the differences of the findings. Each finding gets a line before any gets its
+// second.
 func (nr narrator) differenceLines(all []*finding) (lines []string) {
 	for n := range shownDifferences {
 		for _, f := range all {
@@ -84,10 +92,12 @@ func (nr narrator) differenceLines(all []*finding) (lines []string) {
 	return lines
 }
 
-// causesAndEffects returns the differences in memory that came before a violation, and then its own.
+// causesAndEffects returns the lines for the differences in memory that came before a violation, and then for the
+// violation's own differences. A snapshot that only repeats a cause gets one short line.
 func (nr narrator) causesAndEffects(causes, effects []*finding) []string {
 	others := slices.DeleteFunc(slices.Clone(effects), func(f *finding) bool {
-		return f.where == inRestoredState && slices.ContainsFunc(causes, func(g *finding) bool { return g.area == f.area })
+		return f.where == inRestoredState &&
+			slices.ContainsFunc(causes, func(g *finding) bool { return g.area == f.area })
 	})
 
 	lines := nr.differenceLines(causes)
@@ -97,6 +107,7 @@ func (nr narrator) causesAndEffects(causes, effects []*finding) []string {
 	return append(lines, nr.differenceLines(others)...)
 }
 
+// problem returns the class of f, as --fail-on and the JSON output name it.
 func (f *finding) problem() fsmlog.Problem {
 	switch {
 	case f.check.Has(policy.AfterKill):
@@ -156,7 +167,7 @@ func (nr narrator) failureText(f *session.Failure) string {
 	return fmt.Sprintf("%s failed: %s%s", f.Method, display.Shortened(nr.withoutFolder(f.Text)), atClause(f))
 }
 
-// noResponseText returns a crash or a hang as the reason for abandoning a log.
+// noResponseText describes a crash or a hang, as the reason for abandoning a log.
 func noResponseText(f *session.Failure) string { return fmt.Sprintf("%v %v", f.Op, f.Err) }
 
 func atClause(f *session.Failure) string {
@@ -173,6 +184,7 @@ func deniedClause(action string) string {
 	return ", after the sandbox did not let it " + action
 }
 
+// changeText describes a result of a method that a later entry has changed.
 func changeText(c *protocol.ChangedResult) string {
 	place := "the result"
 	if c.Path != "" {
@@ -224,7 +236,7 @@ func (nr narrator) commandText(e entry, reply *image.Image) string {
 	return text
 }
 
-// steps tells the operations of a finding's other run, with the replies of its base.
+// steps returns the story of f: the operations of its other run, with the replies of its base run.
 func (nr narrator) steps(f *finding) []session.Step {
 	story := session.Story{Log: f.script.Entries, Command: func(at int) string {
 		return nr.commandText(f.script.Entries[at], f.shownReply(at)) + f.otherOutcomeAt(at)
@@ -235,13 +247,13 @@ func (nr narrator) steps(f *finding) []session.Step {
 	}
 	story.Print(cmp.Or(f.check.Other, f.check.Base).Ops(f.script)...)
 	if f.check.Plan != nil && f.failure != nil && f.other.isComplete() && f.other.Final == nil {
-		story.Print(session.Snapshot{}) // the last one, which is otherwise no part of a story
+		story.Print(session.Snapshot{}) // the last snapshot has failed, which a story otherwise omits
 	}
 	return story.Steps
 }
 
-// otherOutcomeAt returns the text that follows the base's reply to a command at which only the other run has failed, or "".
-// The failure of a batch does not show which of its entries is the cause.
+// otherOutcomeAt returns the text that follows the base run's reply to a command at which only the other run has
+// failed, or "". It is also "" for a failed batch, which does not show which of its entries is the cause.
 func (f *finding) otherOutcomeAt(at int) string {
 	isOfOther := f.failure != nil && f.other != nil && f.failure == f.other.failure
 	if !isOfOther || f.failure.At != at || len(f.failure.Entries) > 1 || f.base.Replies[at].Value == nil {
@@ -277,6 +289,8 @@ func (nr narrator) entryText(e entry) (text string) {
 	return text
 }
 
+// advice returns the sentences that tell the user how to fix f. For a warning about memory, they offer
+// //lockstep:local.
 func (nr narrator) advice(f *finding) (advice []string) {
 	switch {
 	case f.failure != nil && nr.program.UnsetField(&f.failure.Response) != "":
@@ -286,7 +300,8 @@ func (nr narrator) advice(f *finding) (advice []string) {
 	case f.check.Plan != nil:
 		return f.faultAdvice()
 	case f.problem() == fsmlog.Traps && f.failure.Is(session.Hang):
-		return []string{"Every replica would stop at such an entry. An earlier call may have returned with a lock held."}
+		return []string{
+			"Every replica would stop at such an entry. An earlier call may have returned with a lock held."}
 	case f.problem() == fsmlog.Traps:
 		return []string{"Every replica would stop at such an entry, and again at each start. " + f.panicAdvice()}
 	case f.failure.Is(session.StartFailed):
@@ -312,12 +327,13 @@ func (nr narrator) advice(f *finding) (advice []string) {
 		return append(advice, "Memory shows no difference, so the state is in a file or a store that cannot be read.")
 	}
 
-	// The directive would hide a violation's cause, and any other shape of a row.
+	// //lockstep:local would hide the cause of a violation, and all other shapes of a field difference.
 	if f.severity >= policy.Deferred || f.other == nil || f.where == inRestoredState {
 		return advice
 	}
 
-	// Data that only a doubtful start loses are still state, which other checks must compare.
+	// Data that are lost only in a start that the server may never make are still state, which other checks must
+	// compare.
 	if nr.triesBothStarts() && f.check.OtherStart() != nil {
 		return advice
 	}
@@ -339,6 +355,7 @@ func (nr narrator) advice(f *finding) (advice []string) {
 	return advice
 }
 
+// panicAdvice says whether a real server could propose the entry at which Apply has panicked.
 func (f *finding) panicAdvice() string {
 	if f.script.Entries[f.failure.At].IsConfiguration() {
 		return "Raft also gives the machine each change of members, whose Type is LogConfiguration."

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// tally counts what the judged logs have reached, so that the verdict can tell a pass from a search that saw too
+// tally counts what the judged logs have reached, so that the verdict can tell a pass from a search that has seen too
 // little. The search's lock guards it.
 type tally struct {
 	program *fsmprogram.Program
@@ -21,23 +21,28 @@ type tally struct {
 
 	// stats lacks the fields that search.stats adds.
 	stats Stats
-	// kinds is Result.Kinds, and reached is Result.Reached.
-	kinds   []Kind
+	// kinds counts the entries of each kind of command. A kind is usually a branch by which Apply dispatches.
+	kinds []Kind
+	// reached says for each block of the user's code whether a judged entry has run it.
 	reached []bool
-	// otherBranches has the branches among Program.OtherBranches that have succeeded.
+	// otherBranches has the branches that have succeeded among Program.OtherBranches, a second guess at the kinds.
 	otherBranches []int
-	// hasGeneratedEntry is set once a judged entry was generated.
+	// hasGeneratedEntry is set once a generated entry has been judged.
 	hasGeneratedEntry bool
-	// firstCommand has the data of the first judged command. isVaried is set once another has other data, or has
-	// changed the state.
+	// firstCommand points to the data of the first judged command, or is nil.
 	firstCommand *string
-	isVaried     bool
-	// changed is set once entries have changed something, and restored once a snapshot has been restored.
-	// These two need no lock.
-	changed, restored atomic.Bool
+	// isVaried is set once a command has had other data than the first, or a repetition of the first has changed the
+	// state.
+	isVaried bool
+	// changed is set once entries have changed something that the judge can see. It needs no lock.
+	changed atomic.Bool
+	// restored is set once a snapshot has been restored. It needs no lock.
+	restored atomic.Bool
 
-	// lossReasons has the distinct reasons for which logs were lost, and losses each of them with its first log.
-	lossReasons, losses []string
+	// lossReasons has the distinct reasons why logs could not be judged.
+	lossReasons []string
+	// losses has each of those reasons with the name of its first log.
+	losses []string
 	// earlierTries counts the runs of earlierSuccess for each place of a panic.
 	earlierTries map[string]int
 }
@@ -51,7 +56,7 @@ func newTally(p *fsmprogram.Program, o *Options, inputs *fsmlog.Inputs) *tally {
 	return t
 }
 
-// countLog enters a judged log with its plain run.
+// countLog counts a judged log. run is its uninterrupted run.
 func (t *tally) countLog(s script, run *runResult) {
 	t.stats.Judged++
 	for i, e := range s.Entries {
@@ -59,14 +64,15 @@ func (t *tally) countLog(s script, run *runResult) {
 	}
 }
 
-// countDropped enters the entries that a log has lost by panics, as rejected ones.
+// countDropped counts the entries that were taken out of a log because Apply has failed at them. They count as
+// rejected.
 func (t *tally) countDropped(entries []droppedEntry) {
 	for _, d := range entries {
 		t.countEntry(d.entry, session.Reply{Kinds: d.kinds, IsRejected: true})
 	}
 }
 
-// countEntry enters an entry of a judged log.
+// countEntry counts an entry of a judged log.
 func (t *tally) countEntry(e entry, reply session.Reply) {
 	for _, block := range reply.Blocks {
 		t.reached[block] = true
@@ -98,7 +104,7 @@ func (t *tally) countEntry(e entry, reply session.Reply) {
 	}
 }
 
-// countLoss enters a log that could not be judged.
+// countLoss counts a log that could not be judged.
 func (t *tally) countLoss(reason, log string) {
 	t.stats.Lost++
 	if !slices.Contains(t.lossReasons, reason) {
@@ -118,14 +124,15 @@ func (t *tally) kindsWithoutSuccess() []Kind {
 
 func (t *tally) succeededKinds() int { return len(t.kinds) - len(t.kindsWithoutSuccess()) }
 
-// hasTooFewKinds reports whether too few kinds of command have succeeded, by each guess at the kinds.
+// hasTooFewKinds reports whether fewer than half of the kinds of command have succeeded, or not all with
+// Options.NeedAllKinds. That must hold for both guesses at the kinds.
 func (t *tally) hasTooFewKinds() bool {
-	tooFew := func(n, all int) bool { return 2*n < all || t.options.NeedAllKinds && n < all }
+	tooFew := func(n, all int) bool { return 2*n < all || (t.options.NeedAllKinds && n < all) }
 	others := t.program.OtherBranches
 	return tooFew(t.succeededKinds(), len(t.kinds)) && (others == 0 || tooFew(len(t.otherBranches), others))
 }
 
-// hasNewKind reports whether a kind of command has first succeeded in a run.
+// hasNewKind reports whether a kind of command has succeeded in a run, and in no judged log so far.
 func (t *tally) hasNewKind(s script, run *runResult) bool {
 	isNew := func(k int) bool { return t.kinds[k].Succeeded == 0 }
 	for i, e := range s.Entries {
@@ -136,13 +143,15 @@ func (t *tally) hasNewKind(s script, run *runResult) bool {
 	return false
 }
 
-// repeatsOneEntry reports whether the search has only repeated one entry to no effect, though the machine has other kinds.
+// repeatsOneEntry reports whether the search has only repeated one command to no effect, though the machine has other
+// kinds of command.
 func (t *tally) repeatsOneEntry() bool {
 	lacksKind := slices.ContainsFunc(t.kinds, func(k Kind) bool { return k.Applied == 0 })
 	return t.options.hasWalks() && !t.isVaried && lacksKind
 }
 
-// noteRepetition records whether a log that repeats one command changes the state after its first use.
+// noteRepetition sets isVaried if a log repeats one command, and the repetitions change the state, as they do in a
+// counter. It compares the log's run with a run that has the command only once.
 func (j *judge) noteRepetition(s script, plain *runResult) {
 	search := j.search
 	var matters bool
@@ -163,7 +172,7 @@ func (j *judge) noteRepetition(s script, plain *runResult) {
 
 	isChange := func(d image.Difference) bool { return !j.noise.has(d) }
 	if slices.ContainsFunc(image.Distinct(once.End, plain.End), isChange) ||
-		j.hasUnreadState() && !sameContents(once, plain) {
+		(j.hasUnreadState() && !sameContents(once, plain)) {
 		search.update(func() { search.tally.isVaried = true })
 	}
 }

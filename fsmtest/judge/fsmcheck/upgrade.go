@@ -10,12 +10,14 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmprogram"
 )
 
-// Upgrade is the older version of a machine. It exchanges only logs, snapshots and its folder with the newer one.
+// Upgrade describes the old version of a machine, and searches for defects of the upgrade to a newer version. The two
+// versions run in separate test binaries. Only logs, snapshots and the machine's folder pass between them.
 type Upgrade struct {
 	Old *fsmprogram.Program
-	// OldLogs are those of the old version's tests.
+	// OldLogs are the logs that the old version's tests apply.
 	OldLogs []fsmlog.Log
-	// SkipsTests is set if those tests were not run. Generated entries then count as they do beside tests.
+	// SkipsTests is set if those tests were not run. A finding that needs a generated entry then counts as unusual, as
+	// it does if there are tests that lack the entry.
 	SkipsTests bool
 	// FailOnRollback makes it a violation if the old version cannot go on from a snapshot of the new one.
 	FailOnRollback bool
@@ -30,7 +32,7 @@ func (u *Upgrade) Search(ctx context.Context, newer *fsmprogram.Program, newLogs
 	return u.newSearch(newer, newLogs, o).judgeAll(ctx)
 }
 
-// Replay judges the logs of violations again. The upgrade is at their Places.Snapshot.
+// Replay judges the saved logs of violations again. In each log, the upgrade happens after Places.Snapshot entries.
 func (u *Upgrade) Replay(ctx context.Context, newer *fsmprogram.Program, saved []fsmlog.Log,
 	o Options) (*Result, error) {
 	replay := *u
@@ -38,27 +40,32 @@ func (u *Upgrade) Replay(ctx context.Context, newer *fsmprogram.Program, saved [
 	return replay.newSearch(newer, nil, o.forReplay()).judgeAll(ctx)
 }
 
-// upgradeSearch is what the jobs of an Upgrade share. The old version's search hands out the logs, and its lock guards
-// the other fields too.
+// upgradeSearch is the state that the workers of an Upgrade share. The embedded search is that of the old version. It
+// hands out the logs, and its lock guards the other fields too.
 type upgradeSearch struct {
 	*search
-	ledger                            *upgradeLedger
-	newer                             *search
-	failOnRollback, failOnDifferences bool
+	ledger *upgradeLedger
+	// newer holds the new version's program, logs and counts. It hands out no jobs.
+	newer             *search
+	failOnRollback    bool
+	failOnDifferences bool
 
 	// validCommands has the data of the commands that the old version has accepted at least once.
-	validCommands  map[string]bool
+	validCommands map[string]bool
+	// learnValidOnce lets only the first worker fill validCommands from the given logs.
 	learnValidOnce sync.Once
 	// skipsTests is Upgrade.SkipsTests.
 	skipsTests bool
-	// usedNewLogs counts the given logs of the new version that have followed an upgrade.
+	// usedNewLogs counts the given logs of the new version that have been applied after an upgrade.
 	usedNewLogs int
 	// refusedByOld has the kinds of the new entries that only the old version has refused.
 	refusedByOld []string
-	// droppedFields has the names in //lockstep:drop that have matched, and noisy the places in which one version has
-	// differed from itself.
-	droppedFields, noisyAreas []string
-	disks                     oldDiskTally
+	// droppedFields has the names in //lockstep:drop that have matched a field.
+	droppedFields []string
+	// noisyAreas has the places that were not compared because one version differs from itself there.
+	noisyAreas []string
+	// disks counts the starts of the new version on the old version's folder.
+	disks oldDiskTally
 }
 
 func (u *Upgrade) newSearch(newer *fsmprogram.Program, newLogs []fsmlog.Log, o Options) *upgradeSearch {
@@ -69,6 +76,7 @@ func (u *Upgrade) newSearch(newer *fsmprogram.Program, newLogs []fsmlog.Log, o O
 	older.frontier.Changed = changedBlocks(u.Old, newer)
 	older.grown.hasBegun = true // so no job grows a large state
 
+	// The new version's search only supplies its runners and its entries.
 	later := newSearch(newer, asGiven(newLogs),
 		Options{Accepted: o.Accepted, NoCrashes: o.NoCrashes, isReplay: o.isReplay})
 	later.frontier.Changed = changedBlocks(newer, u.Old)
@@ -80,8 +88,9 @@ func (u *Upgrade) newSearch(newer *fsmprogram.Program, newLogs []fsmlog.Log, o O
 		validCommands: map[string]bool{}, disks: oldDiskTally{kinds: map[string]bool{}, kills: map[killClass]int{}}}
 }
 
-// asGiven gives places to the logs with generated entries, which would otherwise only be seeds for walks. They come
-// from a module's search, and may be all that a version has.
+// asGiven gives a position for the snapshot to each log with generated entries. Without one, the search would not judge
+// the log, and only generate further entries from it. Such logs come from the search of a module, and may be all that a
+// version has.
 func asGiven(logs []fsmlog.Log) []fsmlog.Log {
 	logs = slices.Clone(logs)
 	for i, log := range logs {
@@ -92,8 +101,9 @@ func asGiven(logs []fsmlog.Log) []fsmlog.Log {
 	return logs
 }
 
+// judgeAll runs the workers, and returns the verdict.
 func (us *upgradeSearch) judgeAll(ctx context.Context) (*Result, error) {
-	// The old version is last, since its search keeps the time.
+	// The old version is probed last, since the budget's time counts from the end of its probe.
 	us.newer.probeFixtures(ctx, us.options.Scratch)
 	us.probeFixtures(ctx, us.options.Scratch)
 
@@ -114,14 +124,15 @@ func (us *upgradeSearch) judgeAll(ctx context.Context) (*Result, error) {
 	return us.result(), nil
 }
 
-// isValid reports whether an old server is likely to propose a command. Tests also apply examples of invalid ones. A
-// saved log does not say which are valid, but shrinking has left only those that its violation needs.
+// isValid reports whether an old server is likely to propose a command. Being in a test is not enough, since tests also
+// apply examples of invalid commands. In a replay, all commands count as valid: a saved log does not say which are, and
+// shrinking has left only those that its violation needs.
 func (us *upgradeSearch) isValid(e entry) (is bool) {
 	us.update(func() { is = us.validCommands[string(e.Data)] || us.options.isReplay })
 	return is
 }
 
-// learnValid enters the commands that have succeeded in a run of the old version.
+// learnValid records the commands that have succeeded in a run of the old version.
 func (us *upgradeSearch) learnValid(entries []entry, run *runResult) {
 	us.mu.Lock()
 	defer us.mu.Unlock()
@@ -132,7 +143,7 @@ func (us *upgradeSearch) learnValid(entries []entry, run *runResult) {
 	}
 }
 
-// countLater enters the kinds of command that have succeeded in a run after the upgrade.
+// countLater counts the kinds of command that have succeeded in a run after the upgrade.
 func (us *upgradeSearch) countLater(s script, run *runResult) {
 	us.newer.mu.Lock()
 	defer us.newer.mu.Unlock()

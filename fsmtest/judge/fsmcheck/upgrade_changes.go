@@ -10,7 +10,12 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 )
 
-// changedBlocks returns the blocks of p that another version lacks or has another number of, in ascending order.
+// The search of an upgrade looks for old logs that behave differently in the new version. It finds them by walks, which
+// apply generated entries once and without checks (package walk). This file steers the walks towards code that has
+// changed, and previews each walk on both versions to pick the logs that are worth a full trial.
+
+// changedBlocks returns, in ascending order, the blocks of code in p whose fingerprint the other version lacks, or has
+// a different number of times.
 func changedBlocks(p, other *fsmprogram.Program) (changed []int) {
 	if len(p.Blocks) == 0 || len(other.Fingerprints) == 0 {
 		return nil
@@ -31,8 +36,9 @@ func changedBlocks(p, other *fsmprogram.Program) (changed []int) {
 	return changed
 }
 
-// preview is walk.Explorer.Preview. It applies a walk of the old version on both, and proposes it up to its first new
-// difference. Like a walk, it only proposes logs.
+// preview applies the log of a walk on both versions, and proposes it for judging up to its first new difference. It
+// reports no finding itself. captures has the positions after which the states are compared. The result says whether
+// further previews are worthwhile.
 func (p *versionPair) preview(log walk.Route, captures map[int]bool) (goesOn bool) {
 	s := script{Entries: log.Entries}
 	ops := check.Ops{session.Open{}}
@@ -58,9 +64,9 @@ func (p *versionPair) preview(log walk.Route, captures map[int]bool) (goesOn boo
 	return !old.failure.HasEnded() && !newer.failure.HasEnded() // each further hang would cost seconds
 }
 
-// untilNewDifference returns the number of entries after which the runs of a preview differ in a new way, or 0.
+// untilNewDifference returns the number of entries after which the two runs of a preview differ in a new way, or 0.
 func (p *versionPair) untilNewDifference(s script, captures map[int]bool, old, newer *runResult) int {
-	// The first log with a difference may show nothing in a snapshot, so there is a second chance.
+	// The first log with a difference may show nothing in a snapshot. So the 16th log with it gets a second chance.
 	const again = 16
 	seen, isNew := map[string]bool{}, false
 	note := func(key string) {

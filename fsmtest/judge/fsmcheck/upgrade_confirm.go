@@ -5,18 +5,23 @@ import (
 	"time"
 )
 
-// reportAll reports the new mismatches of an exchange. Warnings beside a violation are likely its consequences.
+// A mismatch is a finding about the two versions of an upgrade, and a trial is the set of runs that has shown it. This
+// file takes a mismatch from its first appearance to the ledger: it rules out nondeterminism of either version, shrinks
+// the script, and confirms the result.
+
+// reportAll reports the new mismatches of a trial. If one is a violation of the upgrade, it skips the others, which are
+// likely its consequences.
 func (p *versionPair) reportAll(found []*mismatch) {
 	hasViolation := slices.ContainsFunc(found, (*mismatch).failsUpgrade)
 
 	tried := map[defectKey]bool{}
 	for _, m := range found {
-		if tried[m.key()] || hasViolation && !m.failsUpgrade() || !p.ledger.isOpen(m) {
+		if tried[m.key()] || (hasViolation && !m.failsUpgrade()) || !p.ledger.isOpen(m) {
 			continue
 		}
 		tried[m.key()] = true
 
-		// A finding must not seem to need generated entries.
+		// A report must not claim to need generated entries if the recorded entries show the defect too.
 		if s := withoutGenerated(m.script, p.isGenerated); len(s.Entries) < len(m.script.Entries) {
 			x := p.runTrialFor(m, s, settings{})
 			p.clearAbandoned()
@@ -28,13 +33,13 @@ func (p *versionPair) reportAll(found []*mismatch) {
 	}
 }
 
-// report shrinks a mismatch, confirms it, and enters it into the ledger.
+// report shrinks a mismatch, confirms it, and adds it to the ledger.
 func (p *versionPair) report(m *mismatch) {
 	if p.isOnlyNoise(m) {
 		return
 	}
 
-	// New processes are slow, so the whole log gets them only if the shortest does not recur.
+	// Confirming in new processes is slow, so the whole script is confirmed only if the shrunk script does not recur.
 	var confirmed *mismatch
 	if shrunk := p.shrink(m); shrunk != m && !p.isOnlyNoise(shrunk) {
 		confirmed = p.confirm(shrunk)
@@ -63,7 +68,7 @@ func (p *versionPair) report(m *mismatch) {
 	}
 }
 
-// repeat judges a script, and returns the mismatch that is like m, or nil.
+// repeat runs a trial of a script, and returns the mismatch with the rule and the key of m, or nil.
 func (p *versionPair) repeat(m *mismatch, s script) *mismatch {
 	x := p.runTrialFor(m, s, settings{})
 	p.clearAbandoned()
@@ -75,7 +80,7 @@ func (p *versionPair) repeat(m *mismatch, s script) *mismatch {
 	return x.found[i]
 }
 
-// confirm returns m as it appears again, or nil. A violation must do so with each machine in a new process.
+// confirm returns m as it appears again, or nil. A violation must recur with each machine in a new process.
 func (p *versionPair) confirm(m *mismatch) (confirmed *mismatch) {
 	recur := func() {
 		confirmed = m
@@ -100,13 +105,15 @@ func (p *versionPair) shrink(m *mismatch) *mismatch {
 
 	k := shrinker{best: m.script, deadline: until, fails: func(s script) (script, bool) {
 		next := p.repeat(m, s)
-		if next == nil || next.denial() != "" && m.denial() == "" { // a replay would be undecided
+		if next == nil || (next.denial() != "" && m.denial() == "") { // a replay would be undecided
 			return s, false
 		}
 		m = next
 		return m.script, true
 	}}
-	if m.script.Cut == len(m.script.Entries) { // the old version cannot rewrite the new one's commands
+
+	// Relinking rewrites commands in the old version's format, so it needs a script without entries after the upgrade.
+	if m.script.Cut == len(m.script.Entries) {
 		relinker{runner: p.old.runner, k: &k, base: func() *runResult { return m.trial.oldRun }}.removeRanges(0)
 	} else {
 		k.removeRanges(0)

@@ -13,48 +13,53 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// oldDiskTrial judges a node that is upgraded at the cut of a script, and keeps its folder. The node has a snapshot if
-// commands precede the script's Lag.
+// oldDiskTrial judges a node that keeps its folder in an upgrade. The old version applies the script's first Cut
+// entries, the old log, and stops. The new version then starts on the same files, and applies the later entries. On the
+// way, the old version takes a snapshot after the first Lag entries, unless those have no command.
 //
 //	old log ─▶ old version ─▶ folder ─▶ new version: start, perhaps a kill and a restart ─▶ later entries
 //
-// The node may keep its files, rebuild them from the log, or restore its snapshot. So it has a peer for each way: a
-// new node that has restored an old snapshot, or has applied the whole log. Only a difference from all peers counts.
+// The upgraded node may keep its files, rebuild them from the log, or restore its snapshot. So it is compared with a
+// peer for each way: a node of the new version that begins with an empty folder, and restores an old snapshot or
+// applies the whole log. Only a difference from all peers counts.
 type oldDiskTrial struct {
 	*upgradeTrial
-	// peers has their runs, by the number of entries in their snapshots. A run is nil if there is no such snapshot.
+	// peers has the runs of the peers, by the number of entries in the snapshot that each restores. A run is nil if the
+	// old version has written no such snapshot.
 	peers map[int]*runResult
-	// skipsRestore is NoSnapshotRestoreOnStart in the new version.
+	// skipsRestore is set if the new version starts with NoSnapshotRestoreOnStart.
 	skipsRestore bool
 }
 
 // diskStart is the first start of the new version on a folder.
 type diskStart struct {
-	// kill is nil for a clean start. It is InShutdown, InRestart, or InApply for the first later entry, which may
-	// migrate lazily.
+	// kill says where a process is killed, and is nil for a clean start. InShutdown kills the old version, InRestart
+	// the start of the new one, and InApply its first entry, which may migrate the files lazily.
 	kill *check.Fault
-	// snapshot is the one in raft's store, or nil.
+	// snapshot is the snapshot in raft's store, or nil.
 	snapshot     []byte
 	skipsRestore bool
-	// isDoubtful is policy.DoubtfulStart.
+	// isDoubtful is set if the server may never start with this value of skipsRestore.
 	isDoubtful bool
 
-	// run is nil if the machine has not started.
+	// run is the run of the new version. It is nil if that has not started.
 	run *runResult
-	// whyUnjudged says why the start was not judged, or is "".
+	// whyUnjudged says why the start could not be judged, or is "".
 	whyUnjudged string
 }
 
-// noOldFiles is the one obstacle that a machine may have by design.
+// noOldFiles is the only value of whyUnjudged that a machine may have by design.
 const noOldFiles = "the old machine left no files in t.TempDir"
 
 func (p *versionPair) newOldDisk(s script, how settings) *oldDiskTrial {
-	d := &oldDiskTrial{upgradeTrial: p.newTrial(s, how), peers: map[int]*runResult{}, skipsRestore: p.new.skipsRestore()}
+	d := &oldDiskTrial{upgradeTrial: p.newTrial(s, how), peers: map[int]*runResult{},
+		skipsRestore: p.new.skipsRestore()}
 	d.oldRun = d.runFrom(d.old, nil, 0, s.Cut)
 	return d
 }
 
-// oldDisks returns one for each way in which the new version may start after a script.
+// oldDisks returns a trial of the script for each value of NoSnapshotRestoreOnStart with which the new version may
+// start.
 func (p *versionPair) oldDisks(s script) []*oldDiskTrial {
 	disks := []*oldDiskTrial{p.newOldDisk(s, settings{})}
 	if p.new.triesBothStarts() && s.UpTo(s.Lag).Commands() > 0 {
@@ -77,7 +82,7 @@ func (d *oldDiskTrial) otherStartFails() bool {
 	return other.start.whyUnjudged == "" && slices.ContainsFunc(other.compareWithPeers(other.start), counts)
 }
 
-// judgeStart returns the exchange with the mismatches of one start. kill may be nil.
+// judgeStart runs one start on the old disk, and returns the trial with its mismatches. kill may be nil.
 func (d *oldDiskTrial) judgeStart(kill *check.Fault) *upgradeTrial {
 	d.found = nil
 	d.start = d.startAfter(d.old, kill, stopFor(kill))
@@ -89,12 +94,15 @@ func (d *oldDiskTrial) judgeStart(kill *check.Fault) *upgradeTrial {
 	if len(found) > 0 && d.start.snapshot != nil {
 		d.start.isDoubtful = d.new.doubtsStart(d.skipsRestore, d.otherStartFails)
 	}
+
 	for _, m := range found {
 		isAccepted := !d.add(m) && d.abandoned() == nil
 		if isAccepted && m.failedCall != nil {
 			d.ledger.caveat("on the old disk, no state was compared after an accepted failure of " + m.subject)
 		}
 	}
+
+	// A start that cannot be judged has no mismatches.
 	if len(d.found) > 0 {
 		d.dropOtherCauses()
 	}
@@ -105,14 +113,15 @@ func (d *oldDiskTrial) judgeStart(kill *check.Fault) *upgradeTrial {
 		d.found = nil
 	}
 
-	// Doubtful differences beside a certain one are likely its consequences.
+	// Uncertain differences beside a certain one are likely its consequences.
 	if d.has(d.start.rule()) {
 		d.found = slices.DeleteFunc(d.found, func(m *mismatch) bool { return m.rule == oldDiskMayDiffer })
 	}
 	return d.upgradeTrial
 }
 
-// dropOtherCauses removes the mismatches that are no fault of the upgrade, or sets the obstacle.
+// dropOtherCauses removes the mismatches that the upgrade has not caused. If the start as a whole says nothing about
+// the upgrade, it sets whyUnjudged.
 func (d *oldDiskTrial) dropOtherCauses() {
 	start, f := d.start, d.start.run.failure
 	failsToStart := f != nil && (f.Op == protocol.New || f.Op == protocol.Restore)
@@ -128,7 +137,8 @@ func (d *oldDiskTrial) dropOtherCauses() {
 		return
 	}
 
-	// The checks of restarts and crashes report what the new version does on its own disk too.
+	// If the new version does the same on a disk that it has written itself, the checks of restarts and crashes report
+	// that.
 	stop := stopFor(start.kill)
 	if own := d.startAfter(d.new, start.kill, stop); own.whyUnjudged == "" && d.isExplainedBy(own) {
 		start.whyUnjudged = "the new version differs after such a start on its own disk too"
@@ -146,11 +156,12 @@ func (d *oldDiskTrial) dropOtherCauses() {
 	}
 }
 
-// isExplainedBy removes the mismatches that another start has too, and reports whether none is left.
+// isExplainedBy removes the mismatches that a control start has too, and no less badly. It reports whether none is
+// left.
 func (d *oldDiskTrial) isExplainedBy(control *diskStart) bool {
 	for _, other := range d.compareWithPeers(control) {
 		d.found = slices.DeleteFunc(d.found, func(m *mismatch) bool {
-			isWorse := m.isLoss() && !other.isLoss() || other.rule.onlyWarns && !m.rule.onlyWarns
+			isWorse := (m.isLoss() && !other.isLoss()) || (other.rule.onlyWarns && !m.rule.onlyWarns)
 			return m.subject == other.subject && !isWorse
 		})
 	}
@@ -165,7 +176,8 @@ func (m *mismatch) isLoss() bool {
 
 func killsOld(kill *check.Fault) bool { return kill != nil && kill.In == check.InShutdown }
 
-// stopFor returns the operation that ends the writer of a folder. kill may be nil.
+// stopFor returns the operation that ends the process which has written the folder: a kill, or a clean shutdown. kill
+// may be nil.
 func stopFor(kill *check.Fault) session.Op {
 	if killsOld(kill) {
 		return session.Interrupt{Op: session.Sleep(0), By: session.Kill}
@@ -173,7 +185,8 @@ func stopFor(kill *check.Fault) session.Op {
 	return session.Shutdown{}
 }
 
-// startAfter lets a version write the folder and stop, and then runs the new version on it.
+// startAfter lets the version writer apply the old log and run the operations in stop. It then runs the new version on
+// the same folder.
 func (d *oldDiskTrial) startAfter(writer *version, kill *check.Fault, stop ...session.Op) *diskStart {
 	start := &diskStart{kill: kill, skipsRestore: d.skipsRestore}
 	start.snapshot, start.whyUnjudged = d.writeFolder(writer, stop)
@@ -202,8 +215,9 @@ func (v *version) countFolders() int {
 	return len(folders)
 }
 
-// writeFolder applies the old log in the folder of the new version, since files may hold their own paths.
-func (d *oldDiskTrial) writeFolder(v *version, stop check.Ops) (snapshot []byte, obstacle string) {
+// writeFolder lets v apply the old log, and returns its snapshot, if any. It does so right in the new version's folder,
+// since files may contain their own paths.
+func (d *oldDiskTrial) writeFolder(v *version, stop check.Ops) (snapshot []byte, whyUnjudged string) {
 	d.new.host.Stop()
 	writer := v.search.newRunner(v.ctx, d.new.host.Dir)
 	writer.baseline = v.baseline
@@ -222,13 +236,13 @@ func (d *oldDiskTrial) writeFolder(v *version, stop check.Ops) (snapshot []byte,
 	case writer.abandoned.is(fatal):
 		v.abandon(writer.abandoned)
 	case run.failure != nil:
-		obstacle = "in the old version, " + d.new.failureText(run.failure)
+		whyUnjudged = "in the old version, " + d.new.failureText(run.failure)
 	case run.CleanupFailed:
-		obstacle = "a cleanup of the old machine crashed or hung"
+		whyUnjudged = "a cleanup of the old machine crashed or hung"
 	case !hasFiles(writer.host.Folder):
-		obstacle = noOldFiles
+		whyUnjudged = noOldFiles
 	}
-	return run.Final, obstacle
+	return run.Final, whyUnjudged
 }
 
 func hasFiles(folder string) (has bool) {
@@ -239,7 +253,8 @@ func hasFiles(folder string) (has bool) {
 	return has
 }
 
-// ops returns the start and the later entries. A clean start lists the points of both calls that can be killed.
+// ops returns the operations of the new version: its start, and the later entries. The start and the first entry can be
+// killed. A clean start only lists the points at which that could happen.
 func (start *diskStart) ops(s script) check.Ops {
 	ops := append(clockAt(s, s.Cut), session.StoredSnapshot(start.snapshot))
 	interrupt := func(in check.Call, op session.Op, committed int) {
@@ -263,12 +278,12 @@ func (start *diskStart) ops(s script) check.Ops {
 	return append(ops, s.Apply(s.Cut+1, len(s.Entries))...)
 }
 
-// recovery returns a start with so many committed entries.
+// recovery returns the operation that starts a node whose log has so many committed entries.
 func (start *diskStart) recovery(s script, entries int) session.Recover {
 	return session.Recover{Log: s.Entries[:entries], Cut: s.Lag, SkipsRestore: start.skipsRestore}
 }
 
-// clockAt returns the operation, if any, for a run that begins after so many entries.
+// clockAt returns the operation that sets the clock for a run that begins after so many entries. It returns none for 0.
 func clockAt(s script, entries int) check.Ops {
 	if entries == 0 {
 		return nil
@@ -276,8 +291,8 @@ func clockAt(s script, entries int) check.Ops {
 	return check.Ops{session.AdvanceClock(s.Entries[entries-1].AppendedAt)}
 }
 
-// finalOps returns the observations of a node. Its rows are not among them, since a lazy migration leaves old ones.
-// Properties come last, since they may write.
+// finalOps returns the operations that observe a node at the end. They do not read its database, in which a lazy
+// migration leaves old rows. Properties come last, since they may write.
 func (d *oldDiskTrial) finalOps() (ops check.Ops) {
 	if !d.new.program.NeverSnapshots {
 		ops = append(ops, session.FinalSnapshot{})
@@ -288,7 +303,8 @@ func (d *oldDiskTrial) finalOps() (ops check.Ops) {
 	return ops
 }
 
-// peer returns the run of a new node that restores the old version's snapshot of so many entries, or nil.
+// peer returns the run of a node with an empty folder that restores the old version's snapshot of so many entries, and
+// applies the rest. For 0, the node applies the whole log. It returns nil if there is no such snapshot.
 func (d *oldDiskTrial) peer(entries int) *runResult {
 	if run, ok := d.peers[entries]; ok {
 		return run
@@ -307,12 +323,14 @@ func (d *oldDiskTrial) peer(entries int) *runResult {
 		ops = append(ops, session.Restore{Data: saved})
 	}
 
-	run := d.new.executeTolerant(d.settings, slices.Concat(ops, d.script.Apply(entries, len(d.script.Entries)), d.finalOps()))
+	run := d.new.executeTolerant(d.settings,
+		slices.Concat(ops, d.script.Apply(entries, len(d.script.Entries)), d.finalOps()))
 	d.noteVariations(run)
 	d.peers[entries] = run
 	return run
 }
 
+// rule returns the kind of violation that a mismatch after this start is.
 func (start *diskStart) rule() *upgradeRule {
 	switch {
 	case killsOld(start.kill):
@@ -337,7 +355,7 @@ func (start *diskStart) acceptedAs(m *mismatch) []accept.Check {
 	return checks
 }
 
-// print tells the start, in a script that may end earlier than its run.
+// print adds the upgrade and the start to the story of a report. The script s may end earlier than the start's run.
 func (start *diskStart) print(story *session.Story, s script) {
 	story.Print(s.Apply(0, s.Lag)...)
 	if start.snapshot != nil {

@@ -8,13 +8,18 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// diskCause is that of all differences after a start. One forgotten migration shows in many tables and replies.
+// This file compares a node that was upgraded on its old disk with its peers. A peer is a node of the new version that
+// began with an empty folder, and has restored an old snapshot or applied the whole log. Only failures, replies and the
+// last snapshots are compared. In each image.Difference, Before is the upgraded node's value, and After the peer's.
+
+// diskCause is the mismatch.cause of all differences after such a start, so that they share one report. One forgotten
+// migration shows in many tables and replies.
 const diskCause = "the old folder"
 
 const skippedRestoreHint = "This start has no Restore."
 
-// compareWithPeers returns the mismatches that a start has with all of its peers: its failure, or else those in its last
-// snapshot and then those in its replies.
+// compareWithPeers returns the mismatches that a start has with all of its peers: its failure, or else the differences
+// in its last snapshot and in its replies.
 func (d *oldDiskTrial) compareWithPeers(start *diskStart) (common []*mismatch) {
 	for _, entries := range slices.Compact([]int{d.script.Cut, d.script.Lag, 0}) {
 		if d.peer(entries) == nil {
@@ -38,7 +43,8 @@ func (d *oldDiskTrial) compareWithPeers(start *diskStart) (common []*mismatch) {
 	return slices.DeleteFunc(common, d.isMigrationRecord)
 }
 
-// sharedMismatches returns the mismatches with one peer whose places also differ from another peer.
+// sharedMismatches takes the mismatches with two peers, and returns those of the first whose places also differ from
+// the second.
 func sharedMismatches(first, second []*mismatch) (shared []*mismatch) {
 	for _, m := range first {
 		i := slices.IndexFunc(second, func(other *mismatch) bool {
@@ -51,7 +57,8 @@ func sharedMismatches(first, second []*mismatch) (shared []*mismatch) {
 			continue
 		}
 
-		// If the peers disagree, a third value may be as good as theirs. No value at all is not.
+		// If the peers disagree with each other, a third value may be as good as theirs, so it only warns. An absent
+		// value is still a violation.
 		if d := m.difference; d.Before != nil && !isSameImage(d.After, second[i].difference.After) {
 			m.rule = oldDiskMayDiffer
 		}
@@ -60,11 +67,12 @@ func sharedMismatches(first, second []*mismatch) (shared []*mismatch) {
 	return shared
 }
 
-// compareWithPeer returns the mismatches between a start and the peer whose snapshot has so many entries.
+// compareWithPeer returns the mismatches between a start and the peer that has restored a snapshot of so many entries.
 func (d *oldDiskTrial) compareWithPeer(start *diskStart, entries int) []*mismatch {
 	run, peer, end := start.run, d.peer(entries), len(d.script.Entries)
 	role := fmt.Sprint("peer ", entries)
 
+	// A failure counts only if the peer does not have it too. That includes a last snapshot that cannot be restored.
 	f := run.failure
 	if f != nil && peer.failure != nil && f.Method == peer.failure.Method && f.At == peer.failure.At {
 		f = nil
@@ -82,8 +90,9 @@ func (d *oldDiskTrial) compareWithPeer(start *diskStart, entries int) []*mismatc
 	return append(d.comparePeerStates(start, role, own, other), d.comparePeerReplies(start, role, peer)...)
 }
 
-// differencesFromPeer returns the differences from the image of a peer. Only the peers show what is noise: a migration that
-// varies is a defect.
+// differencesFromPeer returns the differences between an image of the upgraded node and the same image of a peer. Only
+// the peer's image is recorded for learning what is nondeterministic, since a migration with varying results is a
+// defect.
 func (d *oldDiskTrial) differencesFromPeer(group, role string, own, ofPeer *image.Image) []image.Difference {
 	if own == nil || ofPeer == nil {
 		return nil
@@ -94,8 +103,9 @@ func (d *oldDiskTrial) differencesFromPeer(group, role string, own, ofPeer *imag
 	})
 }
 
-// comparePeerStates compares what the last snapshots of a start and of a peer restore.
-func (d *oldDiskTrial) comparePeerStates(start *diskStart, role string, own, other *restoredMachine) (found []*mismatch) {
+// comparePeerStates compares the states that the last snapshots of a start and of a peer restore.
+func (d *oldDiskTrial) comparePeerStates(start *diskStart, role string,
+	own, other *restoredMachine) (found []*mismatch) {
 	add := func(diff image.Difference, isCertain bool) {
 		m := d.differenceOf(start.rule(), diff)
 		m.script = d.script
@@ -106,11 +116,14 @@ func (d *oldDiskTrial) comparePeerStates(start *diskStart, role string, own, oth
 		found = append(found, m)
 	}
 
-	for _, diff := range slices.DeleteFunc(d.differencesFromPeer(d.new.name, role, own.state, other.state), d.new.noise.has) {
+	// A binary row that is still as the old version wrote it may hold the same value in an older encoding.
+	differences := d.differencesFromPeer(d.new.name, role, own.state, other.state)
+	for _, diff := range slices.DeleteFunc(differences, d.new.noise.has) {
 		isOldRow := isBinaryRow(diff.Before) && slices.Contains(textsOf(d.oldRun.End), diff.Before.Text)
 		add(diff, !isOldRow || !d.isReencoded(diff))
 	}
 
+	// State that cannot be read shows only in the bytes of the snapshots.
 	if !d.new.hasUnreadState() || !d.bytesDiffer(role, own.saved, other.saved) {
 		return found
 	}
@@ -118,17 +131,19 @@ func (d *oldDiskTrial) comparePeerStates(start *diskStart, role string, own, oth
 	diff := bytesDifference(own.saved, other.saved)
 	isText, hasLoss := isPlainText(diff.After.Text), d.lostWord(diff, diff.After.Text) != ""
 	switch {
-	case slices.ContainsFunc(found, func(m *mismatch) bool { return m.difference.After != nil }): // that explains it
-	case hasLoss: // the copy of a database keeps deleted words in its free pages
+	case slices.ContainsFunc(found, func(m *mismatch) bool { return m.difference.After != nil }): // these explain it
+	case hasLoss: // uncertain for a copied database file, which keeps deleted words in its free pages
 		add(diff, isText || !d.new.survey.Database)
 	case found == nil && (isText || !d.new.survey.Database):
-		// Equal memory may be encoded otherwise, an archive has times, and a longer one may have a leftover file.
+		// Most such differences are uncertain. Equal memory may be encoded differently, an archive has timestamps, and
+		// a longer archive may have a leftover file.
 		add(diff, isText && !d.new.savesMemory() && len(own.saved) <= len(other.saved)+lengthSlack)
 	}
 	return found
 }
 
-// bytesDiffer reports whether two snapshots differ in more than their order, which may be that of a map.
+// bytesDiffer reports whether two snapshots differ in more than the order of their bytes, which may follow the order of
+// a map.
 func (d *oldDiskTrial) bytesDiffer(role string, own, ofPeer []byte) bool {
 	counts := func(saved []byte) *image.Image {
 		return image.NewLeaf(image.Quoted, fmt.Sprint(histogramOf(saved)), false)
@@ -153,8 +168,9 @@ func (d *oldDiskTrial) comparePeerReplies(start *diskStart, role string, peer *r
 	return found
 }
 
-// isMigrationRecord reports whether m is a value that new nodes lack, and that a start on the old disk leaves without any
-// entry too: the record of a migration, or its backup. The verdict then names it.
+// isMigrationRecord reports whether m is a value that the peers lack, and that a start on the old disk also leaves
+// without any entry. Examples are the record of a migration, and its backup. Such a value is not compared, and a caveat
+// names it.
 func (d *oldDiskTrial) isMigrationRecord(m *mismatch) bool {
 	isExtra := func(diff image.Difference) bool {
 		return diff.Path == m.difference.Path && diff.Before != nil && (diff.After == nil || diff.After.Zero)
@@ -168,11 +184,14 @@ func (d *oldDiskTrial) isMigrationRecord(m *mismatch) bool {
 
 	is := slices.ContainsFunc(*d.emptyDiskDiffs, isExtra)
 	if is {
-		d.ledger.caveat("on the old disk, some of " + m.subject + " was not compared, since it differs without any entry")
+		d.ledger.caveat("on the old disk, some of " + m.subject +
+			" was not compared, since it differs without any entry")
 	}
 	return is
 }
 
+// findEmptyDiskDiffs returns the differences between a node that was upgraded on its old disk and a new node, both
+// without any entry.
 func (p *versionPair) findEmptyDiskDiffs() []image.Difference {
 	defer p.clearAbandoned() // raft takes no such snapshot, so a failure does not count
 	if p.new.emptySnapshot().Final == nil {

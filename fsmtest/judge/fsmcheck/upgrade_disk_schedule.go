@@ -13,33 +13,41 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
-// Each start on the old disk needs two processes or more. So only some scripts get them, on the budget of faults.
+// In an upgrade, the new version must start on the files that the old version has left, also after a kill. Each such
+// start needs two processes or more, so only some scripts get them, on the search's budget for faults. This file
+// chooses those scripts, and the points at which a start is killed. upgrade_disk.go judges each start.
 
 const (
-	// killsPerScript follow the clean starts of a script. A replay has no other script, and gets more.
-	killsPerScript, killsPerReplay = 6, 24
-	// edgePoints is the number of points at each end of a call that have a killClass of their own.
+	// killsPerScript limits the kills that follow the clean starts of a script.
+	killsPerScript = 6
+	// killsPerReplay replaces killsPerScript in a replay, which has no other scripts.
+	killsPerReplay = 24
+	// edgePoints is the number of points at each end of a call that get a killClass each. The points between them share
+	// one.
 	edgePoints = 6
 )
 
-// oldDiskTally is what the jobs of an upgrade have tried on the old disk.
+// oldDiskTally counts the starts that all workers of an upgrade have tried on the old disk.
 type oldDiskTally struct {
-	// judged counts the starts, and obstacle says why the first unjudged one could not be judged.
-	judged      int
+	// judged counts the starts that could be judged.
+	judged int
+	// whyUnjudged is the reason for the first start that could not be judged, or "".
 	whyUnjudged string
-	// hasHadNoFiles is set once the old machine has left none.
+	// hasHadNoFiles is set once the old machine has left no files in its folder.
 	hasHadNoFiles bool
-	// kinds has the kinds of command that have written a folder.
+	// kinds has the kinds of command that have succeeded in the old logs so far.
 	kinds map[string]bool
-	// kills counts the kills of each class that has been listed.
+	// kills has a key for each class of kill that a clean start has listed, with the number of kills that were tried.
 	kills map[killClass]int
 }
 
-// killClass has the points that are alike in all scripts.
+// killClass identifies the kills that are alike across scripts, such as "before the second rename of a start without a
+// snapshot".
 type killClass struct {
 	in          check.Call
 	hasSnapshot bool
-	// at counts from the end of the call if its Nth is negative, and stands for the middle if that is 0.
+	// at is the point in the call. A negative Nth counts from the call's end, and 0 stands for all points in its
+	// middle.
 	at session.Point
 }
 
@@ -50,7 +58,8 @@ type diskKill struct {
 	class killClass
 }
 
-// costFactor is greater for a kill that is less likely to show a defect of the upgrade.
+// costFactor is greater for a kill that is less likely to show a defect of the upgrade. Such kills are tried less
+// often.
 func (k diskKill) costFactor() int {
 	switch restores := k.class.hasSnapshot && !k.disk.start.skipsRestore; {
 	case restores, k.class.in == check.InApply: // most changes of Restore and Apply are no migration
@@ -61,22 +70,26 @@ func (k diskKill) costFactor() int {
 	return 3
 }
 
-// tryOldDisks judges starts on the old disk with the script of an exchange, if it is their turn. It loses no log.
+// tryOldDisks judges starts on the old disk with the script of a trial that has passed, if the budget allows. A start
+// that cannot be judged does not abandon the log.
 func (p *versionPair) tryOldDisks(x *upgradeTrial) {
 	us, s := p.search, x.script
-	hasPassed := p.abandoned() == nil && x.oldRun.isComplete() && !slices.ContainsFunc(x.found, (*mismatch).failsUpgrade)
+	hasPassed := p.abandoned() == nil && x.oldRun.isComplete() &&
+		!slices.ContainsFunc(x.found, (*mismatch).failsUpgrade)
 	if !p.new.machine.HasFolder || !hasPassed || !us.beginDiskTurn(x) {
 		return
 	}
 	defer us.update(func() { us.schedule.End(time.Now(), schedule.Faults) })
-	defer p.new.host.Stop() // other runs need a process whose writes do not wait
+	defer p.new.host.Stop() // its writes wait for the sandbox's supervisor, which other runs must not do
 
 	for _, v := range p.both() {
 		v.learnKeptState(x.oldLog()) // it sets hasKeptState
 	}
 	p.clearAbandoned()
 
-	// Restore repairs most damage, and later entries may overwrite it.
+	// Restore repairs most corruption, and later entries may overwrite it. So the first script has neither a snapshot
+	// nor later entries, the second adds the entries, and the third the snapshot. Script.Lag is the position of the
+	// snapshot.
 	plain := s
 	plain.Lag = 0
 	scripts := []script{plain.UpTo(s.Cut)}
@@ -84,7 +97,7 @@ func (p *versionPair) tryOldDisks(x *upgradeTrial) {
 		scripts = append(scripts, plain)
 	}
 	if x.oldRun.Final != nil {
-		if s.UpTo(s.Lag).Commands() == 0 || !us.options.isReplay && p.old.logNumber%2 == 1 {
+		if s.UpTo(s.Lag).Commands() == 0 || (!us.options.isReplay && p.old.logNumber%2 == 1) {
 			s.Lag = s.Cut
 		}
 		scripts = append(scripts, s)
@@ -101,12 +114,13 @@ func (p *versionPair) tryOldDisks(x *upgradeTrial) {
 	p.tryKills(x.script, kills)
 }
 
-// beginDiskTurn reports whether an exchange gets starts on the old disk. If so, their account is running.
+// beginDiskTurn reports whether a trial gets starts on the old disk. If so, it begins a job of faults in the schedule,
+// which the caller must end.
 func (us *upgradeSearch) beginDiskTurn(x *upgradeTrial) bool {
 	us.mu.Lock()
 	defer us.mu.Unlock()
 
-	// A migration may forget the data of one kind of command.
+	// A migration may forget the data of one kind of command, so a log with a new kind is due whatever the budget.
 	known := len(us.disks.kinds)
 	for at, e := range x.oldLog().Entries {
 		if x.oldRun.succeeded(at) {
@@ -127,7 +141,8 @@ func (us *upgradeSearch) hasEndedStarts() bool {
 	return us.ledger.isDecided() || us.faults.hangs >= maxFaultHangs
 }
 
-// tryStart judges and reports one start, and reports whether the node has worked. kill may be nil.
+// tryStart judges one start, and reports its mismatches. It returns whether the node has applied all entries and agrees
+// with its peers. kill may be nil.
 func (d *oldDiskTrial) tryStart(kill *check.Fault) bool {
 	us := d.search
 	defer d.clearAbandoned()
@@ -140,7 +155,8 @@ func (d *oldDiskTrial) tryStart(kill *check.Fault) bool {
 	d.new.noteMapping(start.run)
 	d.clearAbandoned()
 
-	// The report may find that the mismatches were only noise.
+	// Reporting may reveal that a version is nondeterministic at the mismatches. The start is then judged again without
+	// those places.
 	noise := len(d.noise)
 	d.reportAll(d.found)
 	if len(d.noise) > noise {
@@ -150,6 +166,7 @@ func (d *oldDiskTrial) tryStart(kill *check.Fault) bool {
 	return hasAppliedAll && !d.has(start.rule())
 }
 
+// countStart adds a start to the tally and to the budget.
 func (us *upgradeSearch) countStart(start *diskStart) {
 	us.mu.Lock()
 	defer us.mu.Unlock()
@@ -172,8 +189,8 @@ func (us *upgradeSearch) countStart(start *diskStart) {
 	}
 }
 
-// listKills returns the points of the last start, which was clean. A kill after each call finds a migration that is
-// only complete in memory.
+// listKills returns the kills that are possible in the last start, which was clean: one of the old version, and one
+// before each change of a file. A further kill after each call finds a migration that is complete only in memory.
 func (d *oldDiskTrial) listKills() (kills []diskKill) {
 	class := killClass{in: check.InShutdown, hasSnapshot: d.start.snapshot != nil}
 	kills = append(kills, diskKill{disk: d, fault: check.Fault{In: class.in}, class: class})
@@ -198,7 +215,8 @@ func (d *oldDiskTrial) listKills() (kills []diskKill) {
 	return kills
 }
 
-// tryKills tries the saved kill of a script, and those whose classes have had the fewest.
+// tryKills tries the kill that was saved with the log, if any, and then kills from the classes that have had the
+// fewest.
 func (p *versionPair) tryKills(s script, kills []diskKill) {
 	us, saved := p.search, p.old.job.fault
 	if why := p.new.whyNoFaults(); why != "" {
@@ -225,7 +243,7 @@ func (p *versionPair) tryKills(s script, kills []diskKill) {
 
 	random := rand.New(rand.NewPCG(us.options.Seed+1, uint64(p.old.job.number)))
 	random.Shuffle(len(kills), func(i, j int) { kills[i], kills[j] = kills[j], kills[i] })
-	for n := 0; n < killsPerScript || us.options.isReplay && n < killsPerReplay; n++ {
+	for n := 0; n < killsPerScript || (us.options.isReplay && n < killsPerReplay); n++ {
 		i := us.takeKill(kills)
 		if i < 0 {
 			return
@@ -238,7 +256,7 @@ func (p *versionPair) tryKills(s script, kills []diskKill) {
 	}
 }
 
-// takeKill returns the position of the next kill to try, or -1.
+// takeKill returns the position in kills of the next kill to try, or -1 if none is left or the budget is spent.
 func (us *upgradeSearch) takeKill(kills []diskKill) int {
 	us.mu.Lock()
 	defer us.mu.Unlock()
@@ -285,8 +303,8 @@ func (us *upgradeSearch) diskCaveats() (caveats []string) {
 		tried += min(n, 1)
 	}
 	if all := len(us.disks.kills); tried < all && len(us.ledger.violations) == 0 {
-		caveats = append(caveats, fmt.Sprintf("on the old disk, the process was killed at only %d of %d distinct points",
-			tried, all))
+		caveats = append(caveats,
+			fmt.Sprintf("on the old disk, the process was killed at only %d of %d distinct points", tried, all))
 	}
 	return caveats
 }

@@ -14,11 +14,17 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// restoredMachine is a machine that has restored a snapshot.
+// An upgrade is judged by restoring snapshots of both versions, and comparing the images (copies) of the restored
+// states. This file makes those images, and recognizes the differences that any two versions may have without a defect,
+// such as the number of a format or another encoding of the same row.
+
+// restoredMachine is the outcome of restoring a snapshot into a new machine.
 type restoredMachine struct {
-	// raw is its image, and state the portable form of that. Both are nil if there was no snapshot, or Restore has failed.
-	raw, state *image.Image
-	// saved is the snapshot that it has then written, or nil.
+	// raw is the machine's image. It is nil if there was no snapshot, or Restore has failed.
+	raw *image.Image
+	// state is raw after normalize.
+	state *image.Image
+	// saved is the snapshot that the machine has then written, or nil.
 	saved   []byte
 	failure *session.Failure
 }
@@ -29,7 +35,8 @@ type restoreKey struct {
 	entries int
 }
 
-// restore gives a version the snapshot after so many entries. The snapshot may be nil.
+// restore restores into a new machine of a version the snapshot saved, which holds so many entries. saved may be nil.
+// The result is cached.
 func (x *upgradeTrial) restore(v *version, saved []byte, entries int) *restoredMachine {
 	if saved == nil {
 		return &restoredMachine{}
@@ -50,8 +57,9 @@ func (v *version) mayHaveData(r *restoredMachine) bool {
 		(v.hasUnreadState() || len(slices.DeleteFunc(image.Distinct(v.emptyState.Image, r.raw), v.noise.has)) > 0)
 }
 
-// normalize returns an image without the differences that any two versions may have: the machine's folder, the fields
-// that //lockstep:drop names, and the spelling of JSON. A database keeps its old rows as they were written.
+// normalize returns an image without the differences that any two versions may have: the path of the machine's folder,
+// the fields that //lockstep:drop names, and the spelling of JSON. JSON matters because a database keeps its old rows
+// as the old version wrote them.
 func (p *versionPair) normalize(m *image.Image) *image.Image {
 	if m == nil {
 		return nil
@@ -80,7 +88,7 @@ func (p *versionPair) withoutFolders(text string) string {
 	return p.old.withoutFolder(p.new.withoutFolder(text))
 }
 
-// isDropped reports whether //lockstep:drop names a field, which may be "".
+// isDropped reports whether //lockstep:drop names a field. field may be "".
 func (p *versionPair) isDropped(field string) bool {
 	for _, name := range p.new.program.Dropped {
 		if field != "" && namesField(path.Base(name), field) {
@@ -93,7 +101,7 @@ func (p *versionPair) isDropped(field string) bool {
 
 // namesField reports whether a name in a directive is that of a field. Either may lack its package.
 func namesField(name, field string) bool {
-	// A row in JSON does not show its type, and a tag may have changed the spelling.
+	// A value in JSON does not show its Go type, and a tag may have changed the spelling of the field's name.
 	if member, isJSON := strings.CutPrefix(field, image.JSONOwner); isJSON {
 		return strings.EqualFold(strings.ReplaceAll(member, "_", ""), path.Ext(name))
 	}
@@ -103,7 +111,8 @@ func namesField(name, field string) bool {
 	return strings.HasSuffix("."+name, "."+field) || strings.HasSuffix(field, "."+name)
 }
 
-// compare returns the differences between two machines of a version. role tells the comparisons of an exchange apart.
+// compare returns the differences between two machines of one version, apart from places where that version is
+// nondeterministic. role tells the comparisons of a trial apart.
 func (x *upgradeTrial) compare(v *version, role string, a, b *restoredMachine) []image.Difference {
 	if a.state == nil || b.state == nil {
 		return nil
@@ -111,14 +120,16 @@ func (x *upgradeTrial) compare(v *version, role string, a, b *restoredMachine) [
 	return slices.DeleteFunc(x.differences(v.name, role, a.state, b.state), v.noise.has)
 }
 
-// learnEmptyStateDiffs finds out how the snapshots of the versions differ without any entry, as by the number of their format.
-// Raft takes no such snapshot, so a failure does not count.
+// learnEmptyStateDiffs finds out how the snapshots of the two versions differ without any entry, as by the number of
+// their format. It also sets constantTexts. Raft takes no such snapshot, so a failure does not count.
 func (p *versionPair) learnEmptyStateDiffs() {
 	x := p.newTrial(script{}, settings{})
 	oldSnapshot, newSnapshot := p.old.emptySnapshot().Final, p.new.emptySnapshot().Final
 	for _, v := range p.both() {
 		v.emptyStateDiffs = x.compare(v, "", x.restore(v, oldSnapshot, 0), x.restore(v, newSnapshot, 0))
 	}
+
+	// A snapshot that has been through the new version and back may differ in further places.
 	migrated := x.restore(p.new, oldSnapshot, 0).saved
 	own := x.restore(p.old, oldSnapshot, 0)
 	p.old.emptyStateDiffs = append(p.old.emptyStateDiffs, x.compare(p.old, "", own, x.restore(p.old, migrated, 0))...)
@@ -130,27 +141,30 @@ func (p *versionPair) learnEmptyStateDiffs() {
 	p.clearAbandoned()
 }
 
-// differsWhenEmpty reports whether the same two values differ without any entry.
+// differsWhenEmpty reports whether the versions differ at the place of d without any entry too, with the same two
+// values.
 func (v *version) differsWhenEmpty(d image.Difference) bool {
-	return slices.ContainsFunc(v.emptyStateDiffs, func(stamp image.Difference) bool {
-		return stamp.Path == d.Path && isSameImage(stamp.Before, d.Before) && isSameImage(stamp.After, d.After)
+	return slices.ContainsFunc(v.emptyStateDiffs, func(known image.Difference) bool {
+		return known.Path == d.Path && isSameImage(known.Before, d.Before) && isSameImage(known.After, d.After)
 	})
 }
 
-func isSameImage(a, b *image.Image) bool { return a == b || a != nil && b != nil && a.Sum == b.Sum }
+func isSameImage(a, b *image.Image) bool { return a == b || (a != nil && b != nil && a.Sum == b.Sum) }
 
-// isReencoded guesses whether two rows hold one value in different bytes, which the verdict then mentions. A new field
-// makes a row longer in most binary formats.
+// isReencoded guesses whether two database rows hold the same value in different bytes. If so, it adds a caveat. A new
+// field makes a row longer in most binary formats, so rows of equal length are taken to differ in their values.
 func (p *versionPair) isReencoded(d image.Difference) bool {
 	hasOtherLength := isBinaryRow(d.Before) && isBinaryRow(d.After) && len(d.Before.Text) != len(d.After.Text)
 	isJSON := func(m *image.Image) bool { return d.Stored && m != nil && m.Form == image.Record }
-	hasOtherFormat := isJSON(d.Before) && isBinaryRow(d.After) || isBinaryRow(d.Before) && isJSON(d.After)
+	hasOtherFormat := (isJSON(d.Before) && isBinaryRow(d.After)) || (isBinaryRow(d.Before) && isJSON(d.After))
 	if hasOtherLength || hasOtherFormat {
-		p.ledger.caveat("some binary rows or replies were not compared, since the versions seem to encode them differently")
+		p.ledger.caveat(
+			"some binary rows or replies were not compared, since the versions seem to encode them differently")
 	}
 	return hasOtherLength || hasOtherFormat
 }
 
+// isBinaryRow reports whether m is a string of bytes that is neither text, nor short enough to be an encoded number.
 func isBinaryRow(m *image.Image) bool {
 	const longestNumber = 8
 	return m != nil && m.Form == image.Quoted && len(m.Text) > longestNumber && !isPlainText(m.Text)
@@ -162,8 +176,9 @@ func isPlainText(text string) bool {
 	})
 }
 
-// isUnknownName reports whether a difference in the old version is a table, a column or a member of a JSON object that
-// its own state lacks. The old version carries those along without reading them.
+// isUnknownName reports whether a difference between two machines of the old version is a table, a column or a JSON
+// member that the old version's own state lacks. The new version has added it, and the old version carries it along
+// without reading it. ownTexts returns the texts of that own state.
 func isUnknownName(d image.Difference, ownTexts func() string) bool {
 	switch {
 	case d.Before != nil:
@@ -174,7 +189,8 @@ func isUnknownName(d image.Difference, ownTexts func() string) bool {
 		return !strings.Contains(ownTexts(), d.Path[strings.LastIndex(d.Path, `["`)+1:len(d.Path)-1]+":")
 	}
 
-	// The image of JSON also lacks the members that are zero.
+	// The image of JSON also lacks members that are zero, so only the text shows whether the old version writes the
+	// member.
 	member := strings.TrimPrefix(d.Field, image.JSONOwner+".")
 	return !strings.HasSuffix(d.Path, "]") && !strings.Contains(ownTexts(), `"`+member+`":`)
 }

@@ -9,7 +9,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// continueAfterUpgrade applies the later entries on both machines of the new version.
+// After an upgrade, two machines of the new version apply the script's later entries. The "upgraded" machine has
+// restored the old version's snapshot, and the "control" machine the new version's snapshot of the same log. Their
+// failures, replies and final snapshots must agree.
+
+// continueAfterUpgrade applies the later entries on both machines, and adds the mismatches. It does nothing after a
+// violation at the upgrade itself.
 func (x *upgradeTrial) continueAfterUpgrade(s *upgradeStates) {
 	isReported := func(m *mismatch) bool { return m.isViolation() && m.rule.stage == atUpgrade }
 	if x.abandoned() != nil || slices.ContainsFunc(x.found, isReported) {
@@ -37,8 +42,8 @@ func (x *upgradeTrial) continueAfterUpgrade(s *upgradeStates) {
 	}
 }
 
-// applyLaterEntries returns the runs after the old snapshot and after the new one. It removes the entries at which the
-// new version fails without any old snapshot.
+// applyLaterEntries returns the runs of the upgraded machine and of the control. It first removes the entries at which
+// the control fails, since no old snapshot has caused those failures.
 func (x *upgradeTrial) applyLaterEntries() (upgraded, control *runResult) {
 	x.settings.properties = check.AfterEachCall
 	defer func() { x.settings.properties = 0 }()
@@ -53,10 +58,11 @@ func (x *upgradeTrial) applyLaterEntries() (upgraded, control *runResult) {
 	}
 }
 
-// warnIfNeedsOldLog warns of a bug at a new entry if that needs the old log, or the Restore after it. It is no
-// violation, since new entries may lead to the same state.
+// warnIfNeedsOldLog warns of a runtime error or a broken property at a new entry, if the later entries succeed on an
+// empty machine. The failure then needs the old log, or the Restore after it. It is no violation, since new entries
+// might lead to the same state.
 func (x *upgradeTrial) warnIfNeedsOldLog(f *session.Failure) {
-	if !f.Response.IsRuntimeError && !f.IsProperty() || x.search.isValid(x.script.Entries[f.At]) {
+	if (!f.Response.IsRuntimeError && !f.IsProperty()) || x.search.isValid(x.script.Entries[f.At]) {
 		return
 	}
 	if alone := x.runFrom(x.new, nil, x.script.Cut, f.At+1); alone.failure == nil {
@@ -64,14 +70,14 @@ func (x *upgradeTrial) warnIfNeedsOldLog(f *session.Failure) {
 	}
 }
 
-// blameOldSnapshot adds the failure of the upgraded machine, unless the new version alone is to blame.
+// blameOldSnapshot adds the mismatch for a failure of the upgraded machine, unless the new version alone is to blame.
 func (x *upgradeTrial) blameOldSnapshot(upgraded, control *runResult) {
 	f, own := upgraded.failure, control.failure
 	switch {
 	case own == nil || own.Method != f.Method || own.At != f.At:
 		x.add(x.laterFailureOf(upgradedFails, f))
 	case f.IsProperty() && x.acceptsProperty(f):
-	case f.IsProperty() && len(control.Replies) == 0:
+	case f.IsProperty() && len(control.Replies) == 0: // it fails on the old data, before any later entry
 		x.add(x.failureOf(x.new, oldDataIsInvalid, f).unusualIf(x.hasUntestedEntry(x.script)))
 	default:
 		x.abandonAt(x.new, own)
@@ -92,7 +98,8 @@ func (x *upgradeTrial) laterFailureOf(r *upgradeRule, f *session.Failure) *misma
 	return m
 }
 
-// compareDrift compares what the last snapshots of the two machines restore.
+// compareDrift compares the states that the last snapshots of the two machines restore. It skips the places that
+// already differed at the upgrade.
 func (x *upgradeTrial) compareDrift(s *upgradeStates, upgraded, control *runResult) {
 	end := len(x.script.Entries)
 	a, b := x.restore(x.new, upgraded.Final, end), x.restore(x.new, control.Final, end)
@@ -104,7 +111,8 @@ func (x *upgradeTrial) compareDrift(s *upgradeStates, upgraded, control *runResu
 		return x.new.differsWhenEmpty(d) || x.isReencoded(d) || slices.Contains(s.newStatePatterns, d.Kind)
 	})
 
-	// New state that differs already may move with its row. It does harm once it changes old data.
+	// State that only the new version has, and that already differed at the upgrade, may move to another place together
+	// with its row. That does harm only once it changes data that the old version sees too.
 	if s.newStatePatterns != nil && len(drift) > 0 {
 		first, second := x.restore(x.old, upgraded.Final, end), x.restore(x.old, control.Final, end)
 		seen := withoutProvisional(x.seenByOld(laterRole, first, second))

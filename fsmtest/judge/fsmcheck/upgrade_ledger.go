@@ -8,10 +8,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// upgradeLedger has the findings of an Upgrade, in the ledger of the old version.
+// upgradeLedger collects the mismatches between the two versions of an Upgrade, so that each cause is reported once. It
+// keeps them in the ledger of the old version's search.
 type upgradeLedger struct {
 	*ledger
-	// changedEffects has the fields of the warnings by effectDiffers. The ledger's lock guards it.
+	// changedEffects has the fields for which effectDiffers has been reported, and which leave the upgrade undecided.
+	// The ledger's lock guards it.
 	changedEffects []string
 }
 
@@ -31,18 +33,19 @@ func (l *upgradeLedger) isOpen(m *mismatch) (is bool) {
 }
 
 func (l *upgradeLedger) isOpenLocked(m *mismatch) bool {
-	// A rollback that fails the test must not hide a defect of the upgrade in the same field.
+	// A violation explains the other mismatches of its cause. But a violation of the rollback must not hide a defect of
+	// the upgrade in the same field.
 	v := cmp.Or(l.violationOf(m.cause), l.violationOf(m.alias))
-	isExplained := v != nil && (v.Problem == fsmlog.Upgrades || !m.failsUpgrade()) ||
-		m.isUnusual && slices.Contains(l.changedEffects, m.subject)
+	isExplained := (v != nil && (v.Problem == fsmlog.Upgrades || !m.failsUpgrade())) ||
+		(m.isUnusual && slices.Contains(l.changedEffects, m.subject))
 	return !l.isDecidedLocked() && !l.known[m.key()] && !isExplained
 }
 
-// add enters a confirmed mismatch, with the others that its report shows.
+// add records the confirmed mismatch all[0], and the other mismatches that its report v shows.
 func (l *upgradeLedger) add(all []*mismatch, v *Violation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.isOpenLocked(all[0]) { // another job was faster
+	if !l.isOpenLocked(all[0]) { // another worker was faster
 		return
 	}
 
@@ -59,7 +62,8 @@ func (l *upgradeLedger) add(all []*mismatch, v *Violation) {
 	}
 }
 
-// addUnreportable enters a mismatch that cannot be reported. A possible violation makes the search undecided.
+// addUnreportable records a mismatch that has not recurred, or that a denial of the sandbox may have caused. A possible
+// violation makes the search undecided. After maxUnconfirmed times, the mismatch is ignored.
 func (l *upgradeLedger) addUnreportable(m *mismatch, reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -13,36 +13,45 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// mismatch is a finding about two versions.
+// mismatch is a finding of an upgrade: a way in which the old and the new version of a machine disagree. It is either a
+// call that fails, or a difference in a reply or a state. The trial that finds it classifies it with package policy.
 type mismatch struct {
 	rule     *upgradeRule
 	severity policy.Severity
-	// isUnusual is set if it needs an entry that no old server may have proposed.
+	// isUnusual is set if the mismatch needs an entry that no old server may have proposed.
 	isUnusual bool
-	// isAtNewCommand is policy.NewCommand, and isDifference is Violation.IsUpgradeDifference.
-	isAtNewCommand, isUpgradeDifference bool
+	// isAtNewCommand is set if that entry is of a kind that only the new version knows.
+	isAtNewCommand bool
+	// isUpgradeDifference is set if the mismatch is a violation with Upgrade.FailOnDifferences, and a warning without.
+	isUpgradeDifference bool
 
-	// subject is the field, the function or the kind of command.
+	// subject names the field, the function or the kind of command, as a //lockstep:accept directive does.
 	subject string
-	// difference is zero unless it is a field of the state.
+	// difference is zero unless the mismatch is in a field of the state.
 	difference image.Difference
-	// cause is the same for all signs of one defect, such as the fields of a table. So is alias, unless it is "".
-	cause, alias string
-	// failureText describes a call that has failed, and lines the values that differ.
+	// cause is the same for all signs of one defect, such as all columns of a table.
+	cause string
+	// alias is a second such name, or "". For example, one new validation may refuse several kinds of command.
+	alias string
+	// failureText describes the call that has failed, or is "".
 	failureText string
-	lines       []string
-	// failedCall is that call, and runner that of its version. Both are nil for a difference.
+	// lines show the values that differ.
+	lines []string
+	// failedCall is the call that has failed. It is nil for a difference.
 	failedCall *session.Failure
-	runner     *runner
-	// unsetField is that of the failure. Unless it is "", the mismatch only warns.
+	// runner belongs to the version whose call has failed. It is nil for a difference.
+	runner *runner
+	// unsetField names the field that has caused a panic, if that is nil only because the machine's creation was
+	// guessed. Unless it is "", the mismatch is no violation.
 	unsetField string
 	// hint is further advice, or "".
 	hint string
 
-	// script shows it, and replies has the old version's replies before the upgrade.
-	script  script
+	// script has the entries that show the mismatch.
+	script script
+	// replies has the old version's replies to the entries before the upgrade.
 	replies map[int]session.Reply
-	// trial has found it.
+	// trial is the trial that has found the mismatch.
 	trial *upgradeTrial
 }
 
@@ -53,6 +62,7 @@ func (m *mismatch) unusualIf(is bool) *mismatch {
 
 func (m *mismatch) isViolation() bool { return m.severity == policy.Violation }
 
+// failsUpgrade reports whether m is a violation of the upgrade itself, and not of a rollback.
 func (m *mismatch) failsUpgrade() bool { return m.isViolation() && m.rule.stage != inRollback }
 
 // changesEffect reports whether m is a warning that leaves the upgrade undecided.
@@ -68,7 +78,8 @@ func (m *mismatch) acceptName() accept.Finding {
 	return accept.In(m.rule.check, subjectOf(m.subject))
 }
 
-// key tells differences apart from other warnings, so that a harmless one with the same cause does not hide them.
+// key identifies the defect of m. A mismatch with isUpgradeDifference has a key of its own, so that a harmless warning
+// with the same cause does not hide it.
 func (m *mismatch) key() defectKey {
 	if m.isUpgradeDifference {
 		return defectKey{check: string(m.acceptName().Check), area: m.cause + ", between the versions"}
@@ -83,6 +94,7 @@ func (x *upgradeTrial) differenceOf(r *upgradeRule, d image.Difference) *mismatc
 		lines: []string{x.differenceText(r, PathText(d.Path), d)}}
 }
 
+// differenceText returns the line of a report that shows the two values at a place.
 func (p *versionPair) differenceText(r *upgradeRule, place string, d image.Difference) string {
 	before, after := d.Sides()
 	if isKey := d.After == nil && strings.HasSuffix(d.Path, "["+before+"]"); isKey {
@@ -98,9 +110,10 @@ func (x *upgradeTrial) failureOf(v *version, r *upgradeRule, f *session.Failure)
 		failedCall: f, runner: v.runner, unsetField: v.program.UnsetField(&f.Response)}
 }
 
-// add adds a mismatch, and reports whether it counts.
+// add sets the severity of a mismatch, and adds it to the trial. It adds nothing and returns false if a directive
+// accepts the mismatch, or the log is abandoned.
 func (x *upgradeTrial) add(m *mismatch) bool {
-	// The directive for a violation also covers that change at an unusual entry.
+	// The directive for the rule's own check also covers the same mismatch at an unusual entry.
 	accepted := x.options.Accepted
 	isAcceptedIn := func(c accept.Check) bool {
 		isNamed := func(area string) bool { return accepted.Accepts(accept.In(c, subjectOf(area))) }
@@ -144,7 +157,8 @@ func (x *upgradeTrial) has(r *upgradeRule) bool {
 	return slices.ContainsFunc(x.found, func(m *mismatch) bool { return m.rule == r })
 }
 
-// withOthers returns m and the other differences that its shrunk log shows. They are likely to have one cause.
+// withOthers returns m, and the similar mismatches that its trial has found at the same entry. They are likely to have
+// one cause, and share a report.
 func (m *mismatch) withOthers() []*mismatch {
 	all := []*mismatch{m}
 	for _, other := range m.trial.found {
@@ -155,7 +169,7 @@ func (m *mismatch) withOthers() []*mismatch {
 		}
 	}
 
-	// A lost row needs no line for each of its fields.
+	// If a whole row is lost, its fields need no mention of their own.
 	return slices.DeleteFunc(slices.Clone(all), func(part *mismatch) bool {
 		name := part.acceptName()
 		return part != m && slices.ContainsFunc(all, func(whole *mismatch) bool {

@@ -9,16 +9,35 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// imageKey names an image that an exchange has compared. The images of a group have the same types.
+// A nondeterministic machine differs from itself, and so also from its other version. That is no defect of the upgrade,
+// and the search of a single version reports it. So before a mismatch is reported, its trial is repeated in other
+// processes, and with other random numbers and map orders. A place that differs between those repetitions is noise, and
+// is not compared in the current log.
+
+// imageKey names an image (a copy of a state or a reply) that a trial has compared, so that a repeated trial can find
+// its counterpart.
 type imageKey struct {
-	group, role string
-	side        int
+	// group is the same for images with the same types: the states of one version, or the replies to one entry.
+	group string
+	// role names the comparison.
+	role string
+	// side is 0 for the comparison's first image, and 1 for its second.
+	side int
 }
 
-// The roles of the comparisons in an exchange.
+// These are the values of imageKey.role.
 const (
-	ownRole, upgradeRole, laterRole = "own", "upgrade", "later"
-	rollbackRole, roundTripRole     = "rollback", "round trip"
+	// ownRole is the state of a version that has had only its own data.
+	ownRole = "own"
+	// upgradeRole compares the new version after an old snapshot, and after its own.
+	upgradeRole = "upgrade"
+	// laterRole compares two machines after the entries that follow the upgrade.
+	laterRole = "later"
+	// rollbackRole compares the old version after its own snapshot, and after the new version's.
+	rollbackRole = "rollback"
+	// roundTripRole compares the old version after its own snapshot, and after the new version has restored and saved
+	// that.
+	roundTripRole = "round trip"
 )
 
 // isMigrated reports whether the image follows from the new version's Restore of an old snapshot.
@@ -29,29 +48,34 @@ func (o imageKey) isMigrated() bool {
 	return o.role == roundTripRole
 }
 
-// noisyPlace is a Kind in the images of a group. Rows whose values vary can still be missed, so that is another place.
+// noisyPlace is a place in the images of a group at which a version differs from itself.
 type noisyPlace struct {
-	group, kind string
-	isAbsent    bool
+	group string
+	// kind is the path without keys, as in image.Difference.Kind.
+	kind string
+	// isAbsent is set if only one side has a value. That is a separate place, so that a lost row is still found in a
+	// table whose values vary.
+	isAbsent bool
 }
 
 func placeOf(group string, d image.Difference) noisyPlace {
 	return noisyPlace{group: group, kind: d.Kind, isAbsent: (d.Before == nil) != (d.After == nil)}
 }
 
+// observe records the images of a comparison for learnNoise.
 func (x *upgradeTrial) observe(group, role string, sides ...*image.Image) {
 	for i, m := range sides {
 		x.observed[imageKey{group, role, i}] = m
 	}
 }
 
-// differences returns those between two images that are no noise.
+// differences records two images, and returns their differences outside of noise.
 func (x *upgradeTrial) differences(group, role string, a, b *image.Image) []image.Difference {
 	x.observe(group, role, a, b)
 	return slices.DeleteFunc(image.Distinct(a, b), func(d image.Difference) bool { return x.isNoise(group, d) })
 }
 
-// isNoise reports whether a version differs from itself at the place of d. The verdict then names that.
+// isNoise reports whether a version differs from itself at the place of d. If so, it notes the place for the verdict.
 func (p *versionPair) isNoise(group string, d image.Difference) bool {
 	if !p.noise[placeOf(group, d)] {
 		return false
@@ -67,20 +91,22 @@ func (p *versionPair) isNoise(group string, d image.Difference) bool {
 	return true
 }
 
-// noteVariations adds the variations of the sources that a run has read. Both versions read one clock, but the same random
-// numbers or map order only if they make the same calls.
+// noteVariations adds settings that vary the random numbers and map orders which a run has read. Both versions get the
+// same random numbers and map orders only if they make the same calls. The clock needs no variation, since it is the
+// same for both.
 func (x *upgradeTrial) noteVariations(run *runResult) {
 	for _, in := range []session.Phase{session.InApply, session.InSnapshots} {
 		for _, source := range sourcesOf(run.Sites[in]) {
 			for variant := 1; variant <= 2 && (source == protocol.MapOrder || source == protocol.Random); variant++ {
-				varied := session.Environment{Phase: in, Variation: protocol.Variation{Source: source, Variant: variant}}
+				varied := session.Environment{Phase: in,
+					Variation: protocol.Variation{Source: source, Variant: variant}}
 				x.variations = ordered.Add(x.variations, settings{Environment: varied})
 			}
 		}
 	}
 }
 
-// isOnlyNoise reports whether m lies where a version differs from itself. That is no fault of the upgrade.
+// isOnlyNoise reports whether m vanishes once the places where a version differs from itself are ignored.
 func (p *versionPair) isOnlyNoise(m *mismatch) bool {
 	if m.failureText != "" {
 		return false
@@ -89,7 +115,8 @@ func (p *versionPair) isOnlyNoise(m *mismatch) bool {
 	return len(p.noise) > 0 && p.repeat(m, m.script) == nil
 }
 
-// learnNoise adds the places that differ if the script of m runs in other processes, or with a varied source.
+// learnNoise adds to p.noise the places that differ if the script of m runs in other processes, or with other random
+// numbers or map orders.
 func (p *versionPair) learnNoise(m *mismatch) {
 	base := p.runTrialFor(m, m.script, settings{})
 	p.old.host.Stop()
@@ -102,7 +129,8 @@ func (p *versionPair) learnNoise(m *mismatch) {
 	}
 	p.clearAbandoned()
 
-	// If each version's test files have generated another key, whatever follows from it differs between the versions.
+	// The test files of the two versions may have generated different values, such as keys. Whatever follows from those
+	// differs between the versions too.
 	if p.old.search.fixtures.MayDiffer(p.new.search.fixtures) {
 		found = append(found, base.variesIn(p.runTrialWithOtherFixtures(m))...)
 		p.clearAbandoned()
@@ -126,7 +154,7 @@ func (p *versionPair) runTrialWithOtherFixtures(m *mismatch) *upgradeTrial {
 	return p.runTrialFor(m, m.script, settings{})
 }
 
-// variesIn returns the places in which another run of the same script differs.
+// variesIn returns the places in which twin, a repetition of the trial, differs from x.
 func (x *upgradeTrial) variesIn(twin *upgradeTrial) (places []noisyPlace) {
 	varies := func(at imageKey) []image.Difference {
 		if x.observed[at] == nil || twin.observed[at] == nil {
@@ -135,7 +163,8 @@ func (x *upgradeTrial) variesIn(twin *upgradeTrial) (places []noisyPlace) {
 		return image.Distinct(x.observed[at], twin.observed[at])
 	}
 
-	// A migration that varies although the old state does not is a defect, which no other search would meet.
+	// If the old state is stable and its migrated form varies, the migration is nondeterministic. That is a defect of
+	// the upgrade which no other search would find, so it must not become noise.
 	isOldStable := len(slices.DeleteFunc(varies(imageKey{group: x.old.name, role: ownRole}), x.old.noise.has)) == 0
 	for at := range x.observed {
 		if at.isMigrated() && isOldStable {

@@ -15,7 +15,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 )
 
-// versionPair is one job of an Upgrade.
+// versionPair is a worker of an Upgrade, with a runner for each version. It takes one log of the old version after
+// another, appends entries that follow the upgrade, and runs a trial (upgrade_trial.go) on the resulting script.
 type versionPair struct {
 	search *upgradeSearch
 	// These three are the search's.
@@ -24,13 +25,14 @@ type versionPair struct {
 	ledger  *upgradeLedger
 
 	old, new *version
-	// noise has the places of the current log in which a version differs from itself.
+	// noise has the places in which a version differs from itself in the current script. They are not compared.
 	noise map[noisyPlace]bool
-	// constantTexts has the strings that an old machine holds without any entry.
+	// constantTexts has the values that an old machine holds without any entry. Losing one of them loses no data.
 	constantTexts map[string]bool
-	// skipsNewEntries is set once the old version has hung at an entry of the new one.
+	// skipsNewEntries is set once the old version has hung at an entry that follows the upgrade.
 	skipsNewEntries bool
-	// emptyDiskDiffs has the differences that a start on the old disk leaves without any entry. It is nil until needed.
+	// emptyDiskDiffs has the differences that a start on the old disk leaves without any entry. It is nil until it is
+	// needed.
 	emptyDiskDiffs *[]image.Difference
 }
 
@@ -40,13 +42,14 @@ type version struct {
 	narrator
 	// name is "old" or "new".
 	name string
-	// emptyStateDiffs has the differences that it sees between the two versions' snapshots without any entry.
+	// emptyStateDiffs has the differences that this version sees between the two versions' snapshots of an empty state,
+	// such as the number of the format.
 	emptyStateDiffs []image.Difference
 }
 
 func (p *versionPair) both() []*version { return []*version{p.old, p.new} }
 
-// work judges logs until the search has no more.
+// work learns what new machines of both versions look like, and then judges logs until the search has no more.
 func (p *versionPair) work() error {
 	for _, v := range p.both() {
 		defer v.close()
@@ -68,10 +71,11 @@ func (p *versionPair) clearAbandoned() {
 	p.new.clearAbandoned()
 }
 
-// judgeLog judges upgrades in a log of the old version, and enters the outcome into the search.
+// judgeLog judges upgrades at some positions of a log of the old version, and records the outcome in the search.
 func (p *versionPair) judgeLog(j job) error {
 	p.old.startJob(j)
 
+	// The job of a generated log has no entries until walks have proposed some.
 	random := j.runRandom(p.options.Seed)
 	if j.isGenerated() {
 		if p.old.explorer == nil {
@@ -89,7 +93,8 @@ func (p *versionPair) judgeLog(j job) error {
 		j.scripts = j.scripts[:1]
 	}
 
-	// The log counts by its first script, which has the most entries before the upgrade.
+	// Only the first script decides whether the log counts as judged or lost. It has the most entries before the
+	// upgrade.
 	x := p.judgeScript(p.withNewEntries(j.scripts[0], random))
 	for _, s := range j.scripts[1:] {
 		if p.abandoned() == nil && !p.ledger.isDecided() && !p.search.isOutOfTime(j) {
@@ -110,10 +115,11 @@ func (p *versionPair) judgeLog(j job) error {
 	return nil
 }
 
-// upgradesIn returns the scripts of a generated log. Only the entries before a cut are compared between the versions.
+// upgradesIn returns the scripts of a generated log. The upgrade is at a script's Cut, and only the entries before it
+// are compared between the versions. So every other log has its upgrade at the very end.
 func upgradesIn(j job, random *rand.Rand) []script {
 	switch p := j.proposal; {
-	case p.HasClaims(): // its new code also runs on an old snapshot
+	case p.HasClaims(): // the log reaches new code, which should also run after an old snapshot
 		return j.scripts
 	case j.number%2 == 0:
 		return []script{fsmlog.SnapshotAt(p.Entries, len(p.Entries), random)}
@@ -121,7 +127,7 @@ func upgradesIn(j job, random *rand.Rand) []script {
 	return j.scripts[:1]
 }
 
-// judgeScript runs the exchange of a script, and reports its mismatches.
+// judgeScript runs the trial of a script, reports its mismatches, and then tries starts on the old version's disk.
 func (p *versionPair) judgeScript(s script) *upgradeTrial {
 	p.noise = map[noisyPlace]bool{}
 	x := p.runTrial(s)
@@ -130,7 +136,7 @@ func (p *versionPair) judgeScript(s script) *upgradeTrial {
 	}
 
 	for {
-		// What was found before a loss still counts.
+		// Mismatches that were found before the log was abandoned still count, and confirming them needs further runs.
 		a, noise := p.abandoned(), len(p.noise)
 		p.clearAbandoned()
 		p.reportAll(x.found)
@@ -138,7 +144,8 @@ func (p *versionPair) judgeScript(s script) *upgradeTrial {
 			p.old.abandon(a)
 		}
 
-		// A mismatch that was only noise may have ended the exchange early.
+		// Reporting may have found that a mismatch was only noise. That mismatch may have ended the trial early, so the
+		// trial runs again.
 		if len(p.noise) == noise || p.abandoned() != nil || p.ledger.isDecided() {
 			p.tryOldDisks(x)
 			return x
@@ -147,8 +154,9 @@ func (p *versionPair) judgeScript(s script) *upgradeTrial {
 	}
 }
 
-// learnValid applies the given logs on the old version. One test may show the refusal of a command, and another its
-// success. A slow machine has no time for all, and learns of the others as they are judged.
+// learnValid applies the given logs on the old version, to learn which commands it accepts. That must be known early,
+// since one test may show the refusal of a command, and another its success. A slow machine stops after a share of the
+// search, and learns of the other logs as they are judged.
 func (p *versionPair) learnValid() {
 	const share = 0.2
 	for _, log := range p.inputs.Given {
@@ -164,7 +172,8 @@ func (p *versionPair) learnValid() {
 	}
 }
 
-// isolateIfShared reports whether it has found that the machines of a version cannot share a process.
+// isolateIfShared gives each machine of a version its own process if they leave state in a shared one. It reports
+// whether it has done so.
 func (p *versionPair) isolateIfShared() (found bool) {
 	for _, v := range p.both() {
 		found = v.isolateIfSharing() || found
@@ -173,15 +182,16 @@ func (p *versionPair) isolateIfShared() (found bool) {
 	return found
 }
 
-// withNewEntries returns s with further entries of both versions. Old commands read what the snapshot has brought, and
-// new ones write what it lacks.
+// withNewEntries returns s with further commands of both versions, to follow the upgrade. Old commands read the data
+// that the snapshot has brought, and new commands write the data that it lacks.
 func (p *versionPair) withNewEntries(s script, random *rand.Rand) script {
 	us := p.search
 	if us.options.isReplay {
 		return s
 	}
 
-	// Each log of the new version's tests follows one upgrade as a whole.
+	// Each log of the new version's tests follows one upgrade as a whole. After that, new commands are generated, or
+	// taken from pieces of those logs.
 	var commands []fsmlog.Entry
 	us.update(func() {
 		if us.usedNewLogs < len(us.newer.inputs.Given) {
@@ -198,7 +208,7 @@ func (p *versionPair) withNewEntries(s script, random *rand.Rand) script {
 	s.Entries = slices.Concat(s.Entries, fsmlog.Continued(s.Entries, commands, p.old.job.clock.UTC(), random))
 
 	if generates {
-		// The walk ends at a failure, which may come before the new entries.
+		// The walk ends at a failure, which may come before it has added any entry.
 		entries := p.new.ensureExplorer(false).Extended(walk.Route{Entries: s.Entries, Clock: p.old.job.clock}, random)
 		if len(entries) > len(s.Entries) {
 			s.Entries = entries
@@ -208,8 +218,8 @@ func (p *versionPair) withNewEntries(s script, random *rand.Rand) script {
 	return s
 }
 
-// executeTolerant returns the result of a run, in which a crash or a hang is a failure like any other. The caller has the other
-// version to decide whose fault that is.
+// executeTolerant is like execute, but a crash or a hang is an ordinary failure, and does not abandon the log. The
+// caller has the other version to decide whose fault the failure is.
 func (v *version) executeTolerant(how settings, ops check.Ops) *runResult {
 	hasEnded := func(r *runResult) bool {
 		return r.failure.HasEnded() && r.failure.Op != protocol.Capture && r.failure.Op != protocol.AtRest
@@ -218,7 +228,8 @@ func (v *version) executeTolerant(how settings, ops check.Ops) *runResult {
 	v.entriesKnownGood = true
 	r := v.execute(how, ops...)
 
-	// Earlier machines may be to blame, and a request with several entries does not show the fatal one.
+	// Repeat the run in new processes: earlier machines may be to blame, and a request with several entries does not
+	// show which entry was fatal.
 	if !v.isolated && (hasEnded(r) || v.abandoned.is(sharedProcessCrashed)) {
 		v.clearAbandoned()
 		v.inNewProcesses(func() { r = v.execute(how, ops...) })

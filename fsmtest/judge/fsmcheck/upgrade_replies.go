@@ -12,8 +12,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
+// This file compares the replies of Apply in an upgrade. The old log, which is the script before its Cut, runs on both
+// versions: there, the outcome of each entry (accepted or refused) must agree, and other changes of a reply only warn.
+// The later entries run on two machines of the new version, whose whole replies must agree.
+
 // compareOutcomes compares the replies of the two versions to the old log. It returns the position of the first entry
-// that only one of them refuses or knows, or -1.
+// that only one version refuses or knows, or -1.
 func (x *upgradeTrial) compareOutcomes() int {
 	for i, e := range x.oldLog().Entries {
 		before, after := x.oldRun.Replies[i].Value, x.newRun.Replies[i].Value
@@ -21,7 +25,8 @@ func (x *upgradeTrial) compareOutcomes() int {
 			continue
 		}
 
-		// A generator also tries unknown numbers and names. No old server has sent one that has a meaning now.
+		// A generator also tries unknown numbers and names of commands, and the new version may have given one of them
+		// a meaning. No old server has sent that command, so it is no mismatch.
 		isNew := x.isNewCommand(i, x.newRun.Replies[i])
 		if isNew && x.inputs.IsGenerated(e) {
 			if !x.oldRun.Replies[i].IsRejected {
@@ -34,8 +39,9 @@ func (x *upgradeTrial) compareOutcomes() int {
 		refusal := x.oneSidedRefusal(i, x.oldRun, x.newRun)
 		isValid := x.search.isValid(e)
 
-		// A refusal that is only guessed is no evidence for a violation. If it is real, the states differ.
-		if refusal == nil || !isExplicitError(refusal) && (isValid || !isNew && x.failsOnUnusual(i)) {
+		// A reply such as false may be an answer and no refusal, so it is no evidence for a violation. If it is a real
+		// refusal, the states will differ.
+		if refusal == nil || (!isExplicitError(refusal) && (isValid || (!isNew && x.failsOnUnusual(i)))) {
 			x.compareReplyValues(i)
 			continue
 		}
@@ -50,7 +56,8 @@ func (x *upgradeTrial) compareOutcomes() int {
 	return -1
 }
 
-// failsOnUnusual reports whether another outcome of an old entry is a violation, even if that entry is unusual.
+// failsOnUnusual reports whether a changed outcome of an old entry is a violation even if no old server may have
+// proposed that entry.
 func (x *upgradeTrial) failsOnUnusual(at int) bool {
 	kind := x.old.kindOf(x.script.Entries[at], x.oldRun.Replies[at])
 	return x.search.failOnDifferences && !x.options.Accepted.Accepts(accept.In(accept.UnusualEntry, kind))
@@ -65,10 +72,14 @@ func (x *upgradeTrial) isNewCommand(at int, reply session.Reply) bool {
 		slices.ContainsFunc(x.new.program.KindsOf(e, reply.Kinds), isNew)
 }
 
+// outcomeGroup returns the imageKey.group for the outcome of an entry.
 func outcomeGroup(e entry) string { return fmt.Sprint("outcome ", e.Index) }
-func replyGroup(e entry) string   { return fmt.Sprint("reply ", e.Index) }
 
-// oneSidedRefusal returns the reply of the run that has refused an entry, if the other has not.
+// replyGroup returns the imageKey.group for the reply to an entry.
+func replyGroup(e entry) string { return fmt.Sprint("reply ", e.Index) }
+
+// oneSidedRefusal returns the reply of the run that has refused an entry, if the other run has accepted it. Otherwise
+// it returns nil.
 func (x *upgradeTrial) oneSidedRefusal(at int, a, b *runResult) *image.Image {
 	e := x.script.Entries[at]
 	first, second := a.Replies[at].IsRejected, b.Replies[at].IsRejected
@@ -84,9 +95,10 @@ func (x *upgradeTrial) oneSidedRefusal(at int, a, b *runResult) *image.Image {
 	return b.Replies[at].Value
 }
 
-// isExplicitError reports whether a reply is an error, or has a field that reports one. False or a text may be an answer.
+// isExplicitError reports whether a reply is an error, or has a field that reports one. False or a text may be an
+// ordinary answer.
 func isExplicitError(reply *image.Image) bool {
-	return reply.IsError() || reply.Form == image.Record && session.IsRejection(reply)
+	return reply.IsError() || (reply.Form == image.Record && session.IsRejection(reply))
 }
 
 // outcomeAt returns the mismatch of an entry that one version has refused.
@@ -104,7 +116,8 @@ var valueInError = regexp.MustCompile(`\\".*?\\"|\d+`)
 // withoutValues returns the text of a refusal without the names and numbers in it.
 func withoutValues(text string) string { return valueInError.ReplaceAllString(text, "") }
 
-// compareReplyValues warns of a value that both versions' replies have, with other contents. Their types may differ.
+// compareReplyValues warns of a value that both versions' replies to an entry have, with different contents. The
+// replies' types may differ.
 func (x *upgradeTrial) compareReplyValues(at int) {
 	group := replyGroup(x.script.Entries[at])
 	before, after := x.normalize(x.oldRun.Replies[at].Value), x.normalize(x.newRun.Replies[at].Value)
@@ -113,13 +126,15 @@ func (x *upgradeTrial) compareReplyValues(at int) {
 	image.EachValue(before, after, func(d image.Difference) {
 		differs := d.After != nil && d.After.Form == d.Before.Form && d.After.Text != d.Before.Text
 		if differs && !x.isNoise(group, d) && !x.has(replyChanges) {
-			x.add(&mismatch{rule: replyChanges, subject: accept.Replies, cause: "changed reply", script: x.script.UpTo(at + 1),
-				lines: []string{x.differenceText(replyChanges, replyPlace(x.script, at, d.Path), d)}})
+			x.add(&mismatch{rule: replyChanges, subject: accept.Replies, cause: "changed reply",
+				script: x.script.UpTo(at + 1),
+				lines:  []string{x.differenceText(replyChanges, replyPlace(x.script, at, d.Path), d)}})
 		}
 	})
 }
 
-// compareLaterReplies reports whether the two machines of the new version have replied differently after the upgrade.
+// compareLaterReplies compares the replies to the later entries between two machines of the new version: upgraded has
+// restored the old snapshot, and control the new version's own. It reports whether it has added a mismatch.
 func (x *upgradeTrial) compareLaterReplies(upgraded, control *runResult) bool {
 	for i := x.script.Cut; i < len(x.script.Entries); i++ {
 		e := x.script.Entries[i]
@@ -142,8 +157,8 @@ func (x *upgradeTrial) compareLaterReplies(upgraded, control *runResult) bool {
 	return false
 }
 
-// tryLaterEntriesOnOld gives the later entries to the old version, as a new leader would in a rolling upgrade. Only the server
-// knows whether it holds them back, so no outcome is a violation.
+// tryLaterEntriesOnOld gives the later entries to the old version, as a new leader would in a rolling upgrade. Only the
+// server knows whether it holds such entries back, so no outcome is a violation.
 func (x *upgradeTrial) tryLaterEntriesOnOld(upgraded *runResult) {
 	if x.skipsNewEntries {
 		return
@@ -158,10 +173,12 @@ func (x *upgradeTrial) tryLaterEntriesOnOld(upgraded *runResult) {
 		x.ledger.caveat("the old version got no further entries after the upgrade, since it hung")
 	}
 
+	// Find the first entry at which the old version fails, or that only one version refuses.
 	for i := x.script.Cut; i < len(x.script.Entries) && x.abandoned() == nil; i++ {
 		e := x.script.Entries[i]
 		hasFailed := old.failure.IsAtEntry() && old.failure.At == i
-		if e.IsConfiguration() || !hasFailed && (old.Replies[i].Value == nil || x.oneSidedRefusal(i, old, upgraded) == nil) {
+		if e.IsConfiguration() ||
+			(!hasFailed && (old.Replies[i].Value == nil || x.oneSidedRefusal(i, old, upgraded) == nil)) {
 			continue
 		}
 

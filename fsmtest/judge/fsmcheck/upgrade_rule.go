@@ -2,11 +2,13 @@ package fsmcheck
 
 import "github.com/lockstep-raft/lockstep/goprogram/module/accept"
 
-// upgradeRule is one way in which two versions can disagree.
+// upgradeRule is one way in which the old and the new version of a machine can disagree, with the texts of its report.
+// This file declares all of them, and the manual's table of findings in an upgrade is generated from it.
 type upgradeRule struct {
+	// check is the rule's name in a //lockstep:accept directive.
 	check accept.Check
 	stage upgradeStage
-	// onlyWarns is set unless it is a violation. Upgrade.FailOnRollback overrules it.
+	// onlyWarns is set if a mismatch is only a warning. Upgrade.FailOnRollback overrules that for a rollback.
 	onlyWarns bool
 	// headline says what is wrong. The place or the failure follows it.
 	headline string
@@ -15,15 +17,19 @@ type upgradeRule struct {
 	advice string
 }
 
-// upgradeStage is the part of an exchange in which a mismatch shows.
+// upgradeStage is the part of an upgradeTrial in which a mismatch shows.
 type upgradeStage int
 
 const (
+	// inOldLog applies the entries before the upgrade on both versions.
 	inOldLog upgradeStage = iota
+	// atUpgrade restores both versions' snapshots of those entries.
 	atUpgrade
+	// afterUpgrade applies further entries on the new version.
 	afterUpgrade
+	// inRollback restores the new version's snapshots into the old version.
 	inRollback
-	// onOldDisk has an exchange of its own.
+	// onOldDisk starts the new version on the old version's files. It is a separate oldDiskTrial.
 	onOldDisk
 )
 
@@ -55,7 +61,8 @@ var (
 		headline: "the new version cannot restore an old snapshot",
 		advice:   "An upgraded node would not start. Keep reading the old format in Restore."}
 	stateDiffers = &upgradeRule{check: accept.Upgrade, stage: atUpgrade, sides: snapshotSides,
-		headline: "the new version gets different states from an old snapshot and from its log", advice: divergenceAdvice}
+		headline: "the new version gets different states from an old snapshot and from its log",
+		advice:   divergenceAdvice}
 	dataIsLost = &upgradeRule{check: accept.LostData, stage: atUpgrade, sides: versionSides,
 		headline: "the new version loses data of an old snapshot",
 		advice:   "The text is nowhere in the new state. Look for a removed field, or a changed name or tag."}
@@ -96,7 +103,8 @@ var (
 	replyChanges = &upgradeRule{check: accept.ChangedReply, stage: inOldLog, onlyWarns: true, sides: versionSides,
 		headline: "the versions differ on an old entry",
 		advice:   "During a rolling upgrade, a client may get either reply."}
-	// Only a snapshot could show whether the two values mean the same. So this one leaves the upgrade undecided.
+	// effectDiffers is for an old version without snapshots. Only a snapshot could show whether the two values mean the
+	// same, so this rule leaves the upgrade undecided.
 	effectDiffers = &upgradeRule{check: accept.Upgrade, stage: inOldLog, onlyWarns: true, sides: versionSides,
 		headline: "the versions get different states from an old log",
 		advice:   "Nodes diverge in a rolling upgrade, unless the new version only stores the same data in another way."}

@@ -10,10 +10,16 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// compareStates judges the machines at the upgrade.
+// This file compares the states at the moment of an upgrade. Two machines of the new version have restored snapshots of
+// the same log, one written by each version. If they differ in data that the old version has too, that is a violation.
+// A difference in state that only the new version has is a warning. Fields may have been renamed, so the old version
+// decides which is which: it restores the new version's snapshots, and shows what it sees there.
+
+// compareStates adds the mismatches between the restored machines, in the upgrade and in a rollback.
 func (x *upgradeTrial) compareStates(s *upgradeStates) {
 	forward := x.compare(x.new, upgradeRole, s.newFromOld, s.newFromNew)
-	backward, roundTrip := x.seenByOld(rollbackRole, s.oldFromOld, s.oldFromNew), x.seenByOld(roundTripRole, s.oldFromOld, s.roundTrip)
+	backward := x.seenByOld(rollbackRole, s.oldFromOld, s.oldFromNew)
+	roundTrip := x.seenByOld(roundTripRole, s.oldFromOld, s.roundTrip)
 	if len(forward) > 0 {
 		x.classifyDifferences(s, forward, oldView{all: slices.Concat(backward, roundTrip),
 			isLossless: len(withoutProvisional(roundTrip)) == 0})
@@ -27,27 +33,32 @@ func (x *upgradeTrial) compareStates(s *upgradeStates) {
 	}
 	x.checkRollback(x.oldLog(), s.oldFromNew, s.roundTrip)
 
-	// That the old version sees a change of Apply is no defect of the rollback.
+	// A changed effect of Apply shows in both directions. It is a defect of the upgrade, and not of the rollback.
 	backward = slices.DeleteFunc(backward, func(d image.Difference) bool { return overlapsAny(d, forward) })
 	for _, d := range slices.Concat(backward, roundTrip) {
 		x.add(x.differenceOf(rollbackDiffers, d))
 	}
 }
 
-// oldView is what the old version sees in the new one's snapshots.
+// oldView is what the old version sees in the new version's snapshots.
 type oldView struct {
+	// all has the differences from the state that the old version restores from its own snapshot.
 	all []image.Difference
-	// isLossless is set if it sees no difference after a round trip.
+	// isLossless is set if the old version sees no difference in its own snapshot after the new version has restored
+	// and saved that.
 	isLossless bool
 }
 
-// classifyDifferences adds the differences between the new version's machines. The old version decides which are in old data.
+// classifyDifferences adds a mismatch for each of the differences forward between the new version's two machines. Its
+// rule depends on whether the difference lies in old data.
 func (x *upgradeTrial) classifyDifferences(s *upgradeStates, forward []image.Difference, seen oldView) {
+	// If the old version cannot restore the snapshots, it shows nothing, and each difference counts as old data.
 	isBlind := s.oldFromOld.state == nil || s.oldFromNew.state == nil
 	restoresAll := !isBlind && s.roundTrip.state != nil && seen.isLossless
 	restored := keptPaths(s.oldFromOld, s.newFromOld)
 
-	// Fields may have other names now. So a difference without a counterpart may be that of any field.
+	// Fields may have other names now. So if the old version sees a difference that matches none of forward by its
+	// path, any of them may be that difference.
 	unmatched := slices.IndexFunc(seen.all, func(d image.Difference) bool {
 		return !d.Provisional && !overlapsAny(d, forward) && !x.acceptsLoss(d)
 	})
@@ -67,7 +78,8 @@ func (x *upgradeTrial) classifyDifferences(s *upgradeStates, forward []image.Dif
 					"If that field is gone on purpose, name it in //lockstep:drop."
 			}
 
-			// If Restore has lost nothing, Apply has changed. That is a changed outcome, though no reply shows it.
+			// If Restore has lost nothing, Apply has changed. That is a changed outcome, though no reply shows it. So
+			// it only warns if it needs an entry that the old tests lack.
 			isOutcome := restoresAll || restored[d.Path] || d.After == nil
 			x.add(m.unusualIf(isOutcome && x.hasUntestedEntry(x.script)))
 			s.hasDiverged = s.hasDiverged || !d.Provisional
@@ -78,7 +90,7 @@ func (x *upgradeTrial) classifyDifferences(s *upgradeStates, forward []image.Dif
 	}
 }
 
-// seenByOld returns the differences between two machines of the old version that are in its own data.
+// seenByOld returns the differences between two machines of the old version that lie in data which that version knows.
 func (x *upgradeTrial) seenByOld(role string, own, other *restoredMachine) []image.Difference {
 	ownTexts := sync.OnceValue(func() string { return strings.Join(textsOf(own.raw), "\n") })
 	return slices.DeleteFunc(x.compare(x.old, role, own, other), func(d image.Difference) bool {
@@ -86,7 +98,7 @@ func (x *upgradeTrial) seenByOld(role string, own, other *restoredMachine) []ima
 	})
 }
 
-// acceptsLoss reports whether the owner has accepted that a field of the old version is gone.
+// acceptsLoss reports whether the user has accepted that a field of the old version is gone.
 func (x *upgradeTrial) acceptsLoss(d image.Difference) bool {
 	return slices.ContainsFunc([]accept.Check{accept.LostData, accept.LostValue}, func(c accept.Check) bool {
 		return x.options.Accepted.Accepts(NameOf(c, d)) || AcceptsDeclared(x.options.Accepted, c, d)
@@ -98,7 +110,8 @@ func overlapsAny(d image.Difference, others []image.Difference) bool {
 	return slices.ContainsFunc(others, func(other image.Difference) bool { return areNested(d.Kind, other.Kind) })
 }
 
-// checkRollback adds the first failure of the old version to restore a snapshot that the new one has taken after s.
+// checkRollback adds a mismatch for the first failure among restored. Those are machines of the old version that got a
+// snapshot which the new version had taken after the script s.
 func (x *upgradeTrial) checkRollback(s script, restored ...*restoredMachine) {
 	for _, r := range restored {
 		if r.state == nil && r.failure != nil && !x.has(rollbackFails) {

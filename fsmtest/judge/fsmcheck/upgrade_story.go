@@ -10,7 +10,10 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// describe tells mismatches with one cause to the user.
+// This file words a confirmed mismatch between the two versions of an upgrade for the user, as a Violation: a headline,
+// the story (the calls that lead to it), the values that differ, advice, and a log for --replay.
+
+// describe returns the report of mismatches that have one cause. all[0] supplies the story and the advice.
 func (p *versionPair) describe(all []*mismatch) *Violation {
 	m := all[0]
 	v := &Violation{Problem: fsmlog.Upgrades, Key: m.key().String(), Headline: headlineOf(all), Steps: p.steps(m),
@@ -38,6 +41,7 @@ func (p *versionPair) describe(all []*mismatch) *Violation {
 	return v
 }
 
+// advice returns the sentences that tell the user how to fix m, or which flag makes it a violation.
 func (m *mismatch) advice() []string {
 	advice := []string{m.rule.advice}
 	if m.unsetField != "" {
@@ -72,15 +76,17 @@ func (p *versionPair) savedLog(m *mismatch) fsmlog.Log {
 		log.Fault = start.kill
 	}
 
-	// A replay must find it unusual too, or its directive would not match there.
+	// A replay takes all entries for valid, unless they are marked as generated. It must find m unusual too, or the
+	// directive for an unusual entry would not match there.
 	for i, e := range m.script.Entries {
-		isUnusual := p.inputs.IsGenerated(e) || !e.IsConfiguration() && !p.search.isValid(e)
+		isUnusual := p.inputs.IsGenerated(e) || (!e.IsConfiguration() && !p.search.isValid(e))
 		log.Entries[i].IsGenerated = m.isUnusual && isUnusual
 	}
 	return log
 }
 
-// isGenerated reports whether no test has the entry at a position. Only the old version's count before the upgrade.
+// isGenerated reports whether no test has the entry at a position. Before the upgrade, only the old version's tests
+// count.
 func (p *versionPair) isGenerated(s script, at int) bool {
 	e := s.Entries[at]
 	return p.inputs.IsGenerated(e) && (at < s.Cut || p.search.newer.inputs.IsGenerated(e))
@@ -100,7 +106,7 @@ func headlineOf(all []*mismatch) string {
 	return m.rule.headline + ", in " + firstOf(subjects, shown, ", ")
 }
 
-// steps tells the script of a mismatch.
+// steps returns the story of a mismatch: its entries, with the upgrade in its place.
 func (p *versionPair) steps(m *mismatch) []session.Step {
 	s := m.script
 	story := session.Story{Log: s.Entries, Command: func(at int) string {

@@ -11,38 +11,48 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// upgradeTrial is one upgrade. The entries before the script's cut are the old log, and the others follow the upgrade.
+// upgradeTrial judges one upgrade. The script's first Cut entries are the old log, which precedes the upgrade, and the
+// others are the later entries. In a real cluster, some upgraded nodes restore an old snapshot and others replay the
+// old log, and all must agree:
 //
-//	old log ─▶ old version ─▶ snapshot ─▶ new version: fromOld ─▶ later entries
-//	       ╰─▶ new version ─▶ snapshot ─▶ new version: fromNew ─▶ later entries
+//	old log ─▶ old version ─▶ snapshot ─▶ new version: newFromOld ─▶ later entries
+//	       ╰─▶ new version ─▶ snapshot ─▶ new version: newFromNew ─▶ later entries
 //
-// Both sides are restored machines of one program. A live machine also has counters, and state that no snapshot holds.
+// Both sides of the comparison are machines of the new version that have restored a snapshot. A machine that has
+// applied the log itself would also have counters, and other state that no snapshot holds.
 type upgradeTrial struct {
 	*versionPair
 	script   script
 	settings settings
 
-	// oldRun and replayed are the runs of the old log on the old and the new version.
-	oldRun, newRun *runResult
-	restored       map[restoreKey]*restoredMachine
-	found          []*mismatch
+	// oldRun is the run of the old log on the old version.
+	oldRun *runResult
+	// newRun is the run of the old log on the new version.
+	newRun *runResult
+	// restored caches the results of restore.
+	restored map[restoreKey]*restoredMachine
+	// found has the mismatches so far that no directive accepts.
+	found []*mismatch
 	// hasOnlyLog is set if both versions have applied the old log, and the old one writes no snapshot of it.
 	hasOnlyLog bool
-	// start is set if the versions exchange a folder instead.
+	// start is set only in an oldDiskTrial, where the new version gets the old version's folder.
 	start *diskStart
 
-	// observed has all that was compared, and reads has the sources that the machines have read. Both are for learnNoise.
-	observed   map[imageKey]*image.Image
+	// observed has all images that the trial has compared. learnNoise compares them with those of a repeated trial.
+	observed map[imageKey]*image.Image
+	// variations has the settings that vary the random numbers and map orders which the machines have read, for
+	// learnNoise.
 	variations []settings
 	denials    denials
 }
 
-// runTrial judges a script. Each stage runs only if no mismatch of an earlier one would make it fail too.
+// runTrial judges the upgrade in a script. Each stage runs only if no mismatch of an earlier stage would make it fail
+// too.
 func (p *versionPair) runTrial(s script) *upgradeTrial {
 	return p.runTrialUntil(inRollback, s, settings{})
 }
 
-// runTrialUntil is like exchange, but may leave out the stages after the given one.
+// runTrialUntil is like runTrial, but may leave out the stages after last.
 func (p *versionPair) runTrialUntil(last upgradeStage, s script, how settings) *upgradeTrial {
 	x := p.newTrial(s, how)
 	haveSaved := x.replayOldLog()
@@ -52,6 +62,7 @@ func (p *versionPair) runTrialUntil(last upgradeStage, s script, how settings) *
 	if !haveSaved || last == inOldLog {
 		return x
 	}
+
 	states := x.restoreSnapshots()
 	if states == nil {
 		return x
@@ -64,7 +75,7 @@ func (p *versionPair) runTrialUntil(last upgradeStage, s script, how settings) *
 	return x
 }
 
-// runTrialFor is like exchange, but runs only what can show a mismatch like m.
+// runTrialFor is like runTrial, but runs only what can show a mismatch like m.
 func (p *versionPair) runTrialFor(m *mismatch, s script, how settings) *upgradeTrial {
 	switch start := m.trial.start; {
 	case start == nil:
@@ -86,8 +97,8 @@ func (p *versionPair) newTrial(s script, how settings) *upgradeTrial {
 // oldLog returns the script up to the upgrade.
 func (x *upgradeTrial) oldLog() script { return x.script.UpTo(x.script.Cut) }
 
-// runFrom restores a snapshot into a new machine unless it is nil, and applies the entries of the script in the range
-// [from, to). It then reads the state, and takes a snapshot.
+// runFrom creates a machine of a version, restores the snapshot saved unless that is nil, and applies the script's
+// entries in [from, to). It then reads the state, and takes a snapshot.
 func (x *upgradeTrial) runFrom(v *version, saved []byte, from, to int) *runResult {
 	how := x.settings
 	how.watchesFiles = saved == nil
@@ -109,8 +120,8 @@ func (x *upgradeTrial) runFrom(v *version, saved []byte, from, to int) *runResul
 	return run
 }
 
-// remove takes an entry out of the script, so that it does not hide what follows. times counts the removals.
-// After too many, the later entries on its side of the upgrade go too.
+// remove takes an entry out of the script, so that it does not hide defects that follow. times counts the removals so
+// far, including this one. From maxDropped on, the following entries on the same side of the upgrade go too.
 func (x *upgradeTrial) remove(at, times int) {
 	end := at + 1
 	switch {
@@ -123,7 +134,8 @@ func (x *upgradeTrial) remove(at, times int) {
 	x.script = x.script.Without(at, end)
 }
 
-// removeFailed is remove for a failure that says nothing about the upgrade. Each further hang would cost seconds.
+// removeFailed is remove for an entry at which a version has failed. After a hang, the following entries go too, since
+// each further hang would cost seconds.
 func (x *upgradeTrial) removeFailed(v *version, f *session.Failure, times int) {
 	if f.Is(session.Hang) {
 		times = maxDropped
@@ -133,13 +145,13 @@ func (x *upgradeTrial) removeFailed(v *version, f *session.Failure, times int) {
 	x.remove(f.At, times)
 }
 
-// abandonAt ends the log at a failure that the other version has no part in.
+// abandonAt abandons the log because of a failure of one version that has nothing to do with the upgrade.
 func (x *upgradeTrial) abandonAt(v *version, f *session.Failure) {
 	v.abandon(&abandonment{reason: fmt.Sprintf("in the %s version, %s", v.name, v.failureText(f))})
 }
 
-// replayOldLog applies the old log on both versions. It removes the entries whose outcomes differ, and reports whether
-// both versions have then saved a snapshot.
+// replayOldLog applies the old log on both versions. It removes the entries that fail or whose outcomes differ, and
+// starts again. It reports whether both versions have then saved a snapshot.
 func (x *upgradeTrial) replayOldLog() bool {
 	for times := 1; x.oldLog().Commands() > 0; times++ {
 		x.oldRun = x.runFrom(x.old, nil, 0, x.script.Cut)
@@ -179,9 +191,9 @@ func (v *version) mayDeclinePersist(f *session.Failure) bool {
 	return f != nil && f.Op == protocol.Persist && f.HasReturned() && v.isEmptyStateError(f)
 }
 
-// blameOldEntry adds the failure of the new version at an entry that the old one has applied.
+// blameOldEntry adds the mismatch for a failure of the new version at an entry that the old version has applied.
 func (x *upgradeTrial) blameOldEntry(f *session.Failure) {
-	if f.WaitsOnChannel() {
+	if f.WaitsOnChannel() { // it may be waiting for the server, which does not run
 		return
 	}
 
@@ -189,15 +201,18 @@ func (x *upgradeTrial) blameOldEntry(f *session.Failure) {
 	m.script = x.script.UpTo(f.At + 1)
 	m.isAtNewCommand = x.isNewCommand(f.At, session.Reply{Kinds: f.Response.Kinds})
 	e := x.script.Entries[f.At]
-	x.add(m.unusualIf(!e.IsConfiguration() && !x.search.isValid(e) || x.hasUntestedEntry(m.script)))
+	x.add(m.unusualIf((!e.IsConfiguration() && !x.search.isValid(e)) || x.hasUntestedEntry(m.script)))
 }
 
-// hasUntestedEntry reports whether the old version has tests, and the old log of s has an entry that they lack.
+// hasUntestedEntry reports whether the old version has tests, and the old log of s has an entry that those tests lack.
+// No old server may ever have proposed such an entry.
 func (x *upgradeTrial) hasUntestedEntry(s script) bool {
 	hasTests := len(x.inputs.Given) > 0 || x.search.skipsTests
 	return hasTests && slices.ContainsFunc(s.Entries[:s.Cut], x.inputs.IsGenerated)
 }
 
+// checkBothSaved judges a failure of either version's snapshot after the old log, and reports whether both have a
+// snapshot.
 func (x *upgradeTrial) checkBothSaved() bool {
 	x.old.noteChanges(x.oldRun)
 	x.new.noteChanges(x.newRun)
@@ -207,7 +222,7 @@ func (x *upgradeTrial) checkBothSaved() bool {
 	switch f := x.newRun.failure; {
 	case x.oldRun.failure != nil && !x.hasOnlyLog:
 		x.abandonAt(x.old, x.oldRun.failure)
-	case x.hasOnlyLog && x.new.program.NeverSnapshots && x.newRun.isComplete():
+	case x.hasOnlyLog && x.new.program.NeverSnapshots && x.newRun.isComplete(): // neither takes snapshots
 	case f.WaitsOnChannel(), x.hasOnlyLog && x.new.mayDeclinePersist(f):
 		x.abandonAt(x.new, f)
 	case f != nil:
@@ -218,17 +233,25 @@ func (x *upgradeTrial) checkBothSaved() bool {
 
 // upgradeStates are the machines that have restored the snapshots of the old log.
 type upgradeStates struct {
-	// newFromOld and fromNew are of the new version.
-	newFromOld, newFromNew *restoredMachine
-	// These are of the old version. They have restored its own snapshot, that of the new version, and that of fromOld.
-	oldFromOld, oldFromNew, roundTrip *restoredMachine
+	// newFromOld is the new version after it has restored the old version's snapshot.
+	newFromOld *restoredMachine
+	// newFromNew is the new version after it has restored its own snapshot.
+	newFromNew *restoredMachine
+	// oldFromOld is the old version after it has restored its own snapshot.
+	oldFromOld *restoredMachine
+	// oldFromNew is the old version after it has restored the new version's snapshot, as in a rollback.
+	oldFromNew *restoredMachine
+	// roundTrip is the old version after it has restored the snapshot of newFromOld.
+	roundTrip *restoredMachine
 
-	// hasDiverged is set if fromOld and fromNew differ in old data. newKinds has the other places in which they do.
-	hasDiverged      bool
+	// hasDiverged is set if newFromOld and newFromNew differ in data that the old version has too.
+	hasDiverged bool
+	// newStatePatterns has the paths, without keys, at which they differ in state that only the new version has.
 	newStatePatterns []string
 }
 
-// restoreSnapshots returns nil unless the new version has restored both snapshots.
+// restoreSnapshots restores the snapshots of the old log into both versions. It returns nil unless the new version has
+// restored both.
 func (x *upgradeTrial) restoreSnapshots() *upgradeStates {
 	cut := x.script.Cut
 	oldSnapshot, newSnapshot := x.oldRun.Final, x.newRun.Final
@@ -246,8 +269,8 @@ func (x *upgradeTrial) restoreSnapshots() *upgradeStates {
 	case s.newFromNew.state == nil:
 		x.abandonAt(x.new, s.newFromNew.failure)
 	default:
-		// Two machines that have restored nothing would always agree.
-		if x.new.mayHaveData(s.newFromOld) || x.new.mayHaveData(s.newFromNew) && x.old.mayHaveData(s.oldFromOld) {
+		// Two machines that have restored nothing would always agree, so they do not count towards a pass.
+		if x.new.mayHaveData(s.newFromOld) || (x.new.mayHaveData(s.newFromNew) && x.old.mayHaveData(s.oldFromOld)) {
 			x.search.tally.restored.Store(true)
 		}
 		s.oldFromNew = x.restore(x.old, newSnapshot, cut)

@@ -9,24 +9,28 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// result returns the verdict. All jobs have ended.
+// This file builds the Result of an Upgrade that has ended. Without a violation, the upgrade passes only if enough was
+// judged, and is otherwise undecided. An old log is a list of entries that the old version applies before the upgrade.
+
+// result returns the verdict. All workers have ended.
 func (us *upgradeSearch) result() *Result {
-	// A warning may have come before the violation that has the same cause.
+	// A warning may have been reported before a violation with the same cause, which makes it redundant.
 	l := us.ledger
 	warnings := slices.DeleteFunc(l.warnings, func(w *Violation) bool { return l.violationOf(w.causes[0]) != nil })
 
 	return &Result{Machine: us.newer.observed.machine.Type, Properties: us.newer.observed.properties(),
 		Violations: l.violations, Warnings: warnings,
-		Undecided: slices.Concat(l.undecidedReasons, us.newer.ledger.undecidedReasons, us.pendingWrites(), us.whyVacuous()),
-		Caveats:   us.allCaveats(), Notes: us.notes(),
+		Undecided: slices.Concat(l.undecidedReasons, us.newer.ledger.undecidedReasons,
+			us.pendingWrites(), us.whyVacuous()),
+		Caveats: us.allCaveats(), Notes: us.notes(),
 		Kinds: us.tally.kinds, Stats: us.stats(), HasOnlyOldLogs: us.hasOnlyLogs()}
 }
 
-// notes returns Result.Notes.
+// notes returns the facts about the upgrade that the user should know, but that need no report.
 func (us *upgradeSearch) notes() (notes []string) {
 	if len(us.refusedByOld) > 0 {
-		notes = append(notes, "the old version refuses or fails at some entries of the new one ("+listOf(us.refusedByOld)+
-			"): propose them only once all nodes are upgraded")
+		notes = append(notes, "the old version refuses or fails at some entries of the new one ("+
+			listOf(us.refusedByOld)+"): propose them only once all nodes are upgraded")
 	}
 	if us.options.isReplay || len(us.ledger.violations) > 0 {
 		return notes
@@ -43,7 +47,7 @@ func (us *upgradeSearch) notes() (notes []string) {
 	return append(notes, us.paceNotes()...)
 }
 
-// whyVacuous returns the reasons for which a pass would say too little.
+// whyVacuous returns the reason why a pass would say too little, so that the upgrade is undecided, or nil.
 func (us *upgradeSearch) whyVacuous() []string {
 	reason := ""
 	switch stats := us.tally.stats; {
@@ -81,7 +85,7 @@ func (us *upgradeSearch) whyVacuous() []string {
 	return []string{reason}
 }
 
-// allCaveats says what was skipped or guessed.
+// allCaveats returns the clauses of the verdict that say what was skipped or guessed.
 func (us *upgradeSearch) allCaveats() []string {
 	ofNewer := slices.Concat(us.newer.ledger.caveats, us.newer.observed.stateCaveats(us.newer.ledger))
 	caveats := ordered.Add(slices.Clone(us.ledger.caveats), ofNewer...)
@@ -108,6 +112,7 @@ func (us *upgradeSearch) allCaveats() []string {
 		return caveats
 	}
 
+	// The remaining caveats are about coverage, which only a search that has run to its end can speak of.
 	var lacking, lackingLater []string
 	for _, k := range us.tally.kindsWithoutSuccess() {
 		lacking = append(lacking, k.Name)

@@ -9,6 +9,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
+// This file builds the Result of a search that has ended. A search without a violation passes only if it has judged
+// enough, and is otherwise undecided. Caveats are the clauses of the verdict that say what was skipped or guessed.
+
 // shownNames limits a list of names in a sentence.
 const shownNames = 8
 
@@ -22,7 +25,7 @@ func firstOf(items []string, n int, separator string) string {
 	return fmt.Sprintf("%s%sand %d more", strings.Join(items[:n], separator), separator, len(items)-n)
 }
 
-// result returns the verdict. All jobs have ended.
+// result returns the verdict. All workers have ended.
 func (s *search) result() *Result {
 	l := s.ledger
 	for _, r := range l.reports {
@@ -30,7 +33,8 @@ func (s *search) result() *Result {
 	}
 	caveats := slices.Concat(s.observed.stateCaveats(l), s.searchCaveats())
 
-	// Beside rows alone, the owner must learn what would leave the search undecided once those are accepted.
+	// If the only violations are fields that differ in memory, the user may well accept them. So the result also says
+	// what would then leave the search undecided.
 	undecided := l.undecidedReasons
 	if len(l.violations) == 0 {
 		undecided = slices.Concat(undecided, s.observed.pendingWrites(), s.whyVacuous())
@@ -43,10 +47,11 @@ func (s *search) result() *Result {
 		Kinds: s.tally.kinds, Reached: s.tally.reached, NotGenerated: s.generated.whyNotGenerated(), Stats: s.stats()}
 }
 
-// whyVacuous returns the reasons for which a pass would say too little.
+// whyVacuous returns the reasons why a pass would say too little, so that the search is undecided.
 func (s *search) whyVacuous() (reasons []string) {
 	t, o, stats := s.tally, s.options, s.tally.stats
 	switch {
+	// No machine has started, and the ledger has the reason.
 	case s.observed.machine.Type == "":
 		return nil
 	case stats.Given == 0 && (o.isReplay || !s.program.CanGenerate()):
@@ -54,7 +59,7 @@ func (s *search) whyVacuous() (reasons []string) {
 	case stats.Lost >= stats.Judged && stats.Lost > 0:
 		return []string{fmt.Sprintf("%d of %s could not be judged: %s", stats.Lost,
 			display.Count(uint64(stats.Lost+stats.Judged), "log"), t.firstLosses())}
-	case 2*s.given.lost > stats.Reached: // mixes avoid the entries that have ended those
+	case 2*s.given.lost > stats.Reached: // mixes avoid the fatal entries, so they do not make up for these
 		return []string{fmt.Sprintf("%d of %s could not be judged: %s", s.given.lost,
 			display.Count(uint64(stats.Reached), "recorded log"), t.firstLosses())}
 	case o.AfterModule && !o.isReplay && !s.mixes.hasMixed:
@@ -82,27 +87,30 @@ func (s *search) whyVacuous() (reasons []string) {
 	}
 
 	if s.program.Uncontrolled != "" {
-		reasons = append(reasons, "the clock, random numbers and map order could not be varied: "+s.program.Uncontrolled)
+		reasons = append(reasons,
+			"the clock, random numbers and map order could not be varied: "+s.program.Uncontrolled)
 	}
 	return reasons
 }
 
-// searchCaveats says which logs and checks were left out. Scripts may match the order of these clauses.
+// searchCaveats says which logs and checks were left out. Users' scripts may depend on the order of these clauses.
 func (s *search) searchCaveats() []string {
 	caveats := s.ledger.caveats
 	if stats := s.tally.stats; stats.Lost > 0 && stats.Lost < stats.Judged {
-		caveats = append(caveats, display.Count(uint64(stats.Lost), "log")+" could not be judged: "+s.tally.firstLosses())
+		caveats = append(caveats,
+			display.Count(uint64(stats.Lost), "log")+" could not be judged: "+s.tally.firstLosses())
 	}
 	caveats = append(caveats, s.caveatsOf(schedule.Given, schedule.Mixed, schedule.Grown)...)
 
 	if len(s.program.Kinds) == 0 {
 		caveats = append(caveats, s.ledger.markMinor("the kinds of command could not be counted"))
 	}
-	return slices.Concat(caveats, s.observed.restartCaveats(s.program), s.caveatsOf(schedule.Generated, schedule.Faults))
+	return slices.Concat(caveats, s.observed.restartCaveats(s.program),
+		s.caveatsOf(schedule.Generated, schedule.Faults))
 }
 
-// paceNotes names the slowest call of a slow search. Only a search with walks is meant to use its whole budget, and a
-// violation may end it early.
+// paceNotes names the slowest call of a slow search. It says nothing about a replay, a native run, or a search that a
+// violation has ended, since none of them is meant to use its whole budget.
 func (s *search) paceNotes() []string {
 	if !s.options.hasWalks() || s.ledger.isDecided() {
 		return nil
