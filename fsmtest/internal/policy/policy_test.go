@@ -36,36 +36,36 @@ var examples = map[Subject][]example{
 	},
 	Memory: {
 		{"a flag for an unclean stop", facts{AfterFault, AfterKill}, None},
-		{"a row for an unclean stop", facts{AfterFault, AfterKill, Stored}, Warning},
-		{"a write that waits for its retry", facts{AfterFault, AfterFailedWrite, Stored}, None},
-		{"a write that is never retried", facts{AfterFault, AfterFailedWrite, RestartsLater, Stored}, Violation},
+		{"a row for an unclean stop", facts{AfterFault, AfterKill, InDatabase}, Warning},
+		{"a write that waits for its retry", facts{AfterFault, AfterFailedWrite, InDatabase}, None},
+		{"a write that is never retried", facts{AfterFault, AfterFailedWrite, RestartsLater, InDatabase}, Violation},
 		{"a row of goleveldb", facts{Provisional}, Warning},
 		{"an applied index that a backup does not lower", facts{NeedsRaftRestore, LaterPosition, Scalar}, None},
-		{"a row with that index", facts{NeedsRaftRestore, LaterPosition, Stored}, Warning},
+		{"a row with that index", facts{NeedsRaftRestore, LaterPosition, InDatabase}, Warning},
 		{"the shards of a seeded map", facts{VariesInit}, None},
-		{"a seeded hash in a row", facts{VariesInit, Stored}, Violation},
-		{"a row with the ID of the process", facts{VariesInit, Stored, DiffersWhenNew}, None},
+		{"a seeded hash in a row", facts{VariesInit, InDatabase}, Violation},
+		{"a row with the ID of the process", facts{VariesInit, InDatabase, DiffersWhenNew}, None},
 		{"a lost map", facts{TestsRestore, IntoNew}, Deferred},
-		{"a lost row", facts{TestsRestore, IntoNew, Stored}, Violation},
+		{"a lost row", facts{TestsRestore, IntoNew, InDatabase}, Violation},
 		{"a lost counter", facts{TestsRestore, Scalar}, Deferred},
-		{"the constructor's start time", facts{IgnoresMemory, Stored}, None},
+		{"the constructor's start time", facts{IgnoresMemory, InDatabase}, None},
 		{"a stored time in another zone", facts{VariesZone, SameInstant}, None},
 		{"a zone that Restore changes", facts{TestsRestore, SameInstant}, Deferred},
-		{"a saved counter after an installation", facts{OnlySavedCounts, Scalar, Saved}, Deferred},
-		{"a row after an installation", facts{OnlySavedCounts, Stored}, Violation},
+		{"a saved counter after an installation", facts{OnlySavedCounts, Scalar, HeldBySnapshots}, Deferred},
+		{"a row after an installation", facts{OnlySavedCounts, InDatabase}, Violation},
 		{"a cache after an installation", facts{OnlySavedCounts}, Warning},
 		{"the last error of a snapshot", facts{MemoryWarns}, Warning},
-		{"a row that a failed snapshot deletes", facts{MemoryWarns, Stored}, Violation},
+		{"a row that a failed snapshot deletes", facts{MemoryWarns, InDatabase}, Violation},
 		{"a module's cache", facts{AfterModule, TestsRestore, Scalar}, Warning},
-		{"a part of a module's saved map", facts{AfterModule, TestsRestore, Saved}, Deferred},
-		{"a lost row of BuntDB", facts{TestsRestore, IntoNew, Resident}, Violation},
-		{"a seeded key in BuntDB", facts{VariesInit, Resident}, None},
-		{"the last error of a snapshot in BuntDB", facts{MemoryWarns, Resident}, Warning},
-		{"a cache in BuntDB after an installation", facts{OnlySavedCounts, Resident}, Warning},
-		{"a saved row of BuntDB after an installation", facts{OnlySavedCounts, Resident, Saved}, Violation},
-		{"a module's cache in BuntDB", facts{AfterModule, TestsRestore, Resident}, Warning},
-		{"a module's saved row of BuntDB", facts{AfterModule, TestsRestore, Resident, Saved}, Violation},
-		{"a module's row", facts{AfterModule, TestsRestore, Stored}, Violation},
+		{"a part of a module's saved map", facts{AfterModule, TestsRestore, HeldBySnapshots}, Deferred},
+		{"a lost row of BuntDB", facts{TestsRestore, IntoNew, InBuntDB}, Violation},
+		{"a seeded key in BuntDB", facts{VariesInit, InBuntDB}, None},
+		{"the last error of a snapshot in BuntDB", facts{MemoryWarns, InBuntDB}, Warning},
+		{"a cache in BuntDB after an installation", facts{OnlySavedCounts, InBuntDB}, Warning},
+		{"a saved row of BuntDB after an installation", facts{OnlySavedCounts, InBuntDB, HeldBySnapshots}, Violation},
+		{"a module's cache in BuntDB", facts{AfterModule, TestsRestore, InBuntDB}, Warning},
+		{"a module's saved row of BuntDB", facts{AfterModule, TestsRestore, InBuntDB, HeldBySnapshots}, Violation},
+		{"a module's row", facts{AfterModule, TestsRestore, InDatabase}, Violation},
 	},
 	Variable: {
 		{"a count of recoveries", facts{AfterFault}, None},
@@ -75,8 +75,8 @@ var examples = map[Subject][]example{
 		{"the constructor's start time", facts{IgnoresMemory}, None},
 		{"a time in another zone", facts{VariesZone, SameInstant}, None},
 		{"lost in Restore", facts{IntoNew}, Undecided},
-		{"state that Restore does not clear", facts{IntoUsed, AtCut, Saved}, Violation},
-		{"a counter that Restore adds to", facts{IntoUsed, AtCut, Saved, Grew}, Undecided},
+		{"state that Restore does not clear", facts{IntoUsed, AtCut, HeldBySnapshots}, Violation},
+		{"a counter that Restore adds to", facts{IntoUsed, AtCut, HeldBySnapshots, Grew}, Undecided},
 		{"kept, but never saved", facts{IntoUsed, AtCut}, Undecided},
 	},
 	Output: {
@@ -95,13 +95,13 @@ var examples = map[Subject][]example{
 	Failure: {
 		{"a checksum with a package's seed", facts{VariesInit, InRestore, OnlyOtherSeedFails}, Violation},
 		{"a snapshot under the key of another process", facts{VariesInit, InRestore}, Warning},
-		{"a refused snapshot of a new machine", facts{Allowed, AssertsOwnStore}, None},
+		{"a refused snapshot of a new machine", facts{AllowedByRaft, AssertsOwnStore}, None},
 		{"a sink of its own", facts{AssertsOwnStore}, Undecided},
 		{"an optional interface of the sink", facts{AssertsOwnStore, WorksOtherwise}, Violation},
-		{"an error of Snapshot after generated entries", facts{MayBeInvalid, InSaving, Returned}, Violation},
-		{"a panic there", facts{MayBeInvalid, InSaving}, Warning},
+		{"an error of Snapshot after generated entries", facts{MayBeInvalid, InSnapshotOrPersist, Returned}, Violation},
+		{"a panic there", facts{MayBeInvalid, InSnapshotOrPersist}, Warning},
 		{"a loop after generated entries", facts{MayBeInvalid, Hung}, Warning},
-		{"a lock that only Persist releases", facts{MayBeInvalid, InSaving, Hung, AfterDrops}, Violation},
+		{"a lock that only Persist releases", facts{MayBeInvalid, InSnapshotOrPersist, Hung, AfterDroppedSnapshots}, Violation},
 		{"a panic on purpose", facts{PanicAtNewEntry, Overtaken}, Warning},
 		{"a panic on request", facts{PanicAtNewEntry, FailOnPanics, UnsetField}, Violation},
 		{"an entry that never succeeds", facts{PanicAtNewEntry, RuntimeError}, Warning},
@@ -109,7 +109,7 @@ var examples = map[Subject][]example{
 		{"that assertion in Restore", facts{InRestore, RuntimeError, GuessedPayload}, Warning},
 		{"that assertion on request", facts{InRestore, RuntimeError, GuessedPayload, FailOnPanics}, Violation},
 		{"Restore cannot decode that payload", facts{InRestore, Returned, GuessedPayload, FailOnPanics}, Warning},
-		{"Persist cannot convert it", facts{InSaving, Returned, GuessedPayload}, Warning},
+		{"Persist cannot convert it", facts{InSnapshotOrPersist, Returned, GuessedPayload}, Warning},
 		{"that assertion only on a restored replica", facts{AtKnownEntry, RuntimeError, GuessedPayload}, Violation},
 		{"an overtaken entry", facts{PanicAtNewEntry, RuntimeError, Overtaken}, Violation},
 		{"a nil field of the server in Apply", facts{PanicAtNewEntry, RuntimeError, Overtaken, UnsetField}, Warning},
@@ -119,28 +119,28 @@ var examples = map[Subject][]example{
 		{"a deferred Close", facts{DroppedCloseError, Returned}, Warning},
 	},
 	NoResponse: {
-		{"an exit at a new entry", facts{Crashed, InMethod, MayBeInvalid}, Undecided},
+		{"an exit at a new entry", facts{Crashed, InRaftCall, MayBeInvalid}, Undecided},
 		{"an exit at a known entry", facts{Crashed, AtKnownEntry}, Violation},
-		{"an exit in Snapshot", facts{Crashed, InSaving}, Violation},
+		{"an exit in Snapshot", facts{Crashed, InSnapshotOrPersist}, Violation},
 		{"an exit in Restore", facts{Crashed, InRestore}, Violation},
 		{"an exit in Release", facts{Crashed, InRelease}, Violation},
 		{"a map that Apply writes during Persist", facts{Crashed, DuringPersist}, Violation},
-		{"a deadlock", facts{Hung, InMethod, Deadlock}, Violation},
+		{"a deadlock", facts{Hung, InRaftCall, Deadlock}, Violation},
 		{"a deadlock in a property", facts{Hung, Deadlock}, Undecided},
-		{"a deadlock after a getter", facts{Hung, InMethod, Deadlock, AfterGetters}, Undecided},
-		{"a wait for the server", facts{Hung, InMethod, OnChannel, MayBeInvalid}, Undecided},
-		{"an empty pool", facts{Hung, InMethod, AfterDrops, Blocked, OnChannel}, Violation},
-		{"a Release that tells the server", facts{Hung, InMethod, AfterDrops, Blocked, InRelease}, Undecided},
-		{"a Persist that does", facts{Hung, InMethod, AfterDrops, Blocked, OnChannel, DuringPersist}, Undecided},
-		{"a loop after generated entries", facts{Hung, InMethod, MayBeInvalid}, Violation},
+		{"a deadlock after a getter", facts{Hung, InRaftCall, Deadlock, AfterGetters}, Undecided},
+		{"a wait for the server", facts{Hung, InRaftCall, OnChannel, MayBeInvalid}, Undecided},
+		{"an empty pool", facts{Hung, InRaftCall, AfterDroppedSnapshots, Blocked, OnChannel}, Violation},
+		{"a Release that tells the server", facts{Hung, InRaftCall, AfterDroppedSnapshots, Blocked, InRelease}, Undecided},
+		{"a Persist that does", facts{Hung, InRaftCall, AfterDroppedSnapshots, Blocked, OnChannel, DuringPersist}, Undecided},
+		{"a loop after generated entries", facts{Hung, InRaftCall, MayBeInvalid}, Violation},
 	},
 	PropertyWrites: {
-		{"a remembered revision", facts{Repeatable, LeavesValues}, Violation},
-		{"the same in a module", facts{Repeatable, WritesAreDiscarded}, None},
+		{"a remembered revision", facts{FailsOnlyAfterEntry, LeavesValues}, Violation},
+		{"the same in a module", facts{FailsOnlyAfterEntry, WritesAreDiscarded}, None},
 		{"a second call that fails", nil, None},
-		{"a drained heap", facts{Repeatable, WritesState}, None},
-		{"a filled cache", facts{Repeatable, WritesState, LeavesValues}, Undecided},
-		{"a file", facts{Repeatable, WritesUnseen}, Undecided},
+		{"a drained heap", facts{FailsOnlyAfterEntry, WritesState}, None},
+		{"a filled cache", facts{FailsOnlyAfterEntry, WritesState, LeavesValues}, Undecided},
+		{"a file", facts{FailsOnlyAfterEntry, WritesUnseen}, Undecided},
 	},
 	Ceiling: {
 		{"a swallowed error", facts{AfterFailedWrite}, Violation},
@@ -156,8 +156,8 @@ var examples = map[Subject][]example{
 	Unconfirmed: {
 		{"a goroutine's field", facts{IsViolation}, None},
 		{"the same, often", facts{IsViolation, Frequent}, Undecided},
-		{"a reply", facts{IsViolation, Visible}, Undecided},
-		{"a warning", facts{IsWarning, Visible, Frequent}, None},
+		{"a reply", facts{IsViolation, ShowsInOutput}, Undecided},
+		{"a warning", facts{IsWarning, ShowsInOutput, Frequent}, None},
 	},
 	Denied: {
 		{"a violation", facts{IsViolation}, Undecided},
@@ -201,23 +201,23 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// A row without an example is untested, or hidden by earlier ones.
+// A rule without an example is untested, or hidden by earlier ones.
 func TestEachRowDecidesAnExample(t *testing.T) {
 	for subject, all := range examples {
-		rows := table[subject]
-		for i := range len(rows) - 1 {
-			others := slices.Delete(slices.Clone(rows), i, i+1)
-			needsRow := func(e example) bool { return firstMatch(others, observation(subject, e.facts)) != e.want }
-			if !slices.ContainsFunc(all, needsRow) {
-				t.Errorf("%s: no example needs %+v", subject, rows[i])
+		rules := table[subject]
+		for i := range len(rules) - 1 {
+			others := slices.Delete(slices.Clone(rules), i, i+1)
+			needsRule := func(e example) bool { return firstMatch(others, observation(subject, e.facts)) != e.want }
+			if !slices.ContainsFunc(all, needsRule) {
+				t.Errorf("%s: no example needs %+v", subject, rules[i])
 			}
 		}
 	}
 }
 
 func TestEachSubjectEndsWithADefault(t *testing.T) {
-	for subject, rows := range table {
-		if last := rows[len(rows)-1]; last.when != nil || last.unless != nil {
+	for subject, rules := range table {
+		if last := rules[len(rules)-1]; last.when != nil || last.unless != nil {
 			t.Errorf("%s ends with %+v", subject, last)
 		}
 	}
@@ -227,7 +227,7 @@ func TestEvidenceIsGatheredOnlyIfItDecides(t *testing.T) {
 	for want, known := range []facts{{TestsRestore}, {TestsRestore, AfterModule}} {
 		calls := 0
 		o := observation(Memory, known)
-		o.Evidence = map[Fact]func() bool{Saved: func() bool {
+		o.Evidence = map[Fact]func() bool{HeldBySnapshots: func() bool {
 			calls++
 			return true
 		}}

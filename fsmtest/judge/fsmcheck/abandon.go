@@ -10,9 +10,14 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 )
 
+// Some failures say nothing about the machine: a call may hang because it waits for the user's server, which does not
+// run. The runner then abandons the current log. Each further run fails at once, until the log is repeated, is counted
+// as lost, or clearAbandoned lets it go on.
+
 // abandonment says why a log cannot be judged any further.
 type abandonment struct {
-	kind   abandonKind
+	kind abandonKind
+	// reason is a clause for the verdict.
 	reason string
 	// entry is the entry that was being applied, or nil.
 	entry *entry
@@ -23,17 +28,24 @@ type abandonment struct {
 type abandonKind int
 
 const (
+	// callFailed is a call that has crashed or hung through no clear fault of the machine, or a state that cannot be
+	// read.
 	callFailed abandonKind = iota
+	// startFailed is a failure of lockstepFSM on an empty folder.
 	startFailed
 	// startDenied is a failure of lockstepFSM after a denial of the sandbox.
 	startDenied
-	// sharedProcessCrashed may be the fault of the goroutines and the memory of earlier machines.
+	// sharedProcessCrashed is the crash of a process that has had several machines. The goroutines and the memory of
+	// the earlier machines may be to blame.
 	sharedProcessCrashed
 
-	// The others concern the search, and not one run.
+	// The remaining kinds concern the search, and not one run. clearAbandoned does not clear them.
 
+	// mustRepeat asks to judge the log again from its start, because a setting such as runner.isolated has changed.
 	mustRepeat
+	// outOfTime means that the deadline of the log's source has passed.
 	outOfTime
+	// fatal is an error of the host, which ends the search.
 	fatal
 )
 
@@ -44,11 +56,13 @@ func (a *abandonment) is(kinds ...abandonKind) bool {
 
 func (rn *runner) isAbandoned() bool { return rn.abandoned != nil }
 
-// abandon ends the current log, unless a is nil. The first reason counts.
+// abandon abandons the current log, unless a is nil. If the log is abandoned already, the first reason stays.
 func (rn *runner) abandon(a *abandonment) { rn.abandoned = cmp.Or(rn.abandoned, a) }
 
-// resume keeps the log after a run that it does not need. It reports whether that run had abandoned it.
-func (rn *runner) resume() bool {
+// clearAbandoned lets the current log go on after an optional run, such as an attempt to shrink it. It reports whether
+// that run had abandoned the log. If the reason concerns the whole search, the log stays abandoned and the result is
+// false.
+func (rn *runner) clearAbandoned() bool {
 	if rn.abandoned == nil || rn.abandoned.is(mustRepeat, outOfTime, fatal) {
 		return false
 	}
@@ -56,14 +70,15 @@ func (rn *runner) resume() bool {
 	return true
 }
 
-// abandonmentFor returns the reason for which a failure ends the log, or nil if a check can judge it. f may be nil.
-func (rn *runner) abandonmentFor(run *result, f *session.Failure) *abandonment {
+// abandonmentFor returns the reason for which a failure abandons the log, or nil if a check can judge the failure. f
+// may be nil.
+func (rn *runner) abandonmentFor(run *runResult, f *session.Failure) *abandonment {
 	switch {
 	case f.Is(session.HostError):
 		return &abandonment{kind: fatal, err: f.Err}
 	case f.Is(session.Crash, session.OutOfMemory) && f.SharedProcess:
-		return &abandonment{kind: sharedProcessCrashed, reason: endText(f)}
-	case run.hasFault(): // blameFault decides
+		return &abandonment{kind: sharedProcessCrashed, reason: noResponseText(f)}
+	case run.hasFault(): // blameFault decides what a failure after an injected fault means
 		return nil
 	case f.Is(session.Unreadable):
 		return &abandonment{reason: "the machine could not be read: " + f.Text +
@@ -77,21 +92,27 @@ func (rn *runner) abandonmentFor(run *result, f *session.Failure) *abandonment {
 		return nil
 	}
 
-	if policy.Classify(policy.Observation{Subject: policy.NoResponse, Facts: rn.failureFacts(run, f)}) == policy.Counts {
+	// The process has crashed or hung. The policy decides whether the machine is to blame.
+	noResponse := policy.Observation{Subject: policy.NoResponse, Facts: rn.failureFacts(run, f)}
+	if policy.Classify(noResponse) == policy.JudgeAsFailure {
 		return nil
 	}
-	a := &abandonment{reason: endText(f) + deniedClause(run.DeniedEver)}
-	if op, _ := run.ops[run.Done].(session.Apply); len(f.Entries) > 0 && len(op.Entries) <= 1 { // a batch does not tell
+
+	// Later mixes avoid the entry that is named here. A failed batch does not show which of its entries is the cause.
+	a := &abandonment{reason: noResponseText(f) + deniedClause(run.DeniedEver)}
+	if op, _ := run.ops[run.Done].(session.Apply); len(f.Entries) > 0 && len(op.Entries) <= 1 {
 		a.entry = &f.Entries[0]
 	}
 	return a
 }
 
 // failureFacts describes a failure in a run for the policy.
-func (rn *runner) failureFacts(run *result, f *session.Failure) policy.Facts {
+func (rn *runner) failureFacts(run *runResult, f *session.Failure) policy.Facts {
+	// Only the check of empty snapshots has a RefusableSnapshot, and no command precedes that. So no generated entry
+	// can have made the state invalid yet.
 	isBeforeCommands := count[session.RefusableSnapshot](run.ops[run.Done:]) > 0
 	return policy.Facts{
-		policy.Allowed:           f.Is(session.NotApplicable),
+		policy.AllowedByRaft:     f.Is(session.NotApplicable),
 		policy.Returned:          f.HasReturned(),
 		policy.Crashed:           f.Is(session.Crash),
 		policy.Hung:              f.Is(session.Hang),
@@ -103,40 +124,41 @@ func (rn *runner) failureFacts(run *result, f *session.Failure) policy.Facts {
 		policy.AssertsOwnStore:   rn.program.OwnStore(f.Op) != "" && f.Is(session.Error, session.Panic, session.Crash),
 		policy.UnsetField:        rn.program.UnsetField(&f.Response) != "",
 
-		policy.InMethod:      f.Phase() != 0 || f.Op == protocol.Release,
-		policy.InSaving:      f.Op == protocol.Snapshot || f.Op == protocol.Persist,
-		policy.InRestore:     f.Op == protocol.Restore,
-		policy.InRelease:     f.Op == protocol.Release,
-		policy.DuringPersist: f.DuringPersist,
-		policy.AtKnownEntry:  f.Phase() == session.InApply && rn.acceptsEntries,
+		policy.InRaftCall:          f.Phase() != 0 || f.Op == protocol.Release,
+		policy.InSnapshotOrPersist: f.Op == protocol.Snapshot || f.Op == protocol.Persist,
+		policy.InRestore:           f.Op == protocol.Restore,
+		policy.InRelease:           f.Op == protocol.Release,
+		policy.DuringPersist:       f.DuringPersist,
+		policy.AtKnownEntry:        f.Phase() == session.InApply && rn.entriesKnownGood,
 
-		policy.AfterDrops:   run.dropsSnapshots(),
-		policy.AfterGetters: count[session.Getters](run.ops) > 0,
-		policy.MayBeInvalid: run.mayBeInvalid && !isBeforeCommands,
+		policy.AfterDroppedSnapshots: run.dropsSnapshots(),
+		policy.AfterGetters:          count[session.Getters](run.ops) > 0,
+		policy.MayBeInvalid:          run.mayBeInvalid && !isBeforeCommands,
 	}
 }
 
-// waiting says how soon a blocked call counts as hung.
-type waiting int
+// hangPolicy says how soon a blocked call counts as hung.
+type hangPolicy int
 
 const (
 	// untilCertain gives up early on a call that no goroutine can wake.
-	untilCertain waiting = iota
+	untilCertain hangPolicy = iota
 	// untilBlocked gives up on any blocked call. It is for repeating a known hang.
 	untilBlocked
-	// untilLimit always waits for the whole time.
+	// untilLimit always waits for the whole callLimit.
 	untilLimit
 )
 
-func (how waiting) limit() process.Limit {
+func (how hangPolicy) limit() process.Limit {
 	return process.Limit{Time: callLimit, Suffices: func(b *protocol.Blocked) bool {
 		return how == untilBlocked || how == untilCertain && b.IsCertain
 	}}
 }
 
-func (rn *runner) whileWaiting(how waiting, f func()) {
-	before := rn.waiting
-	rn.waiting = how
+// withHangPolicy calls f while the runner has another hangPolicy.
+func (rn *runner) withHangPolicy(how hangPolicy, f func()) {
+	before := rn.hangPolicy
+	rn.hangPolicy = how
 	f()
-	rn.waiting = before
+	rn.hangPolicy = before
 }

@@ -8,11 +8,18 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/fsmlog"
 )
 
-// eachJob runs jobs until there are no more, and no log is being recorded.
+// Each worker goroutine of a search asks the schedule for a job, which is usually one log to judge, and runs it. This
+// file has that loop, and records how each log has ended: judged, lost (it could not be judged), or unfinished (the
+// time ran out). The frontier is the coverage of the search, from which package walk proposes generated logs.
+
+// eachJob is the loop of a worker. It runs jobs until the schedule has none left, and the recording of the unit tests
+// can bring no more.
 func (s *search) eachJob(ctx context.Context, run func(job) error) (err error) {
 	const pause = 20 * time.Millisecond
 	for err == nil {
 		s.running.RLock()
+
+		// This is read under the lock, so the recording cannot arrive between it and nextJob.
 		mayGetMore := s.given.awaitsRecording
 		j, ok := s.nextJob()
 		if ok {
@@ -42,6 +49,7 @@ func (s *search) nextJob() (j job, ok bool) {
 		return job{}, false
 	}
 
+	// A source that seems ready may turn out to have no job. The schedule then chooses again without it.
 	now, state := time.Now(), s.state()
 	for {
 		turn, ok := s.schedule.Next(now, state)
@@ -60,7 +68,7 @@ func (s *search) nextJob() (j job, ok bool) {
 func (s *search) state() schedule.State {
 	state := schedule.State{Progress: s.progress(), Ready: map[schedule.Source]bool{},
 		AwaitsRecording: s.given.awaitsRecording, NeedsKinds: s.generated.needsKinds(),
-		HasUrgent: s.frontier.HasUrgent(), HasDebts: s.frontier.HasDebts()}
+		HasLikelyViolation: s.frontier.HasUrgent(), HasUncheckedCode: s.frontier.HasDebts()}
 	for name, source := range s.sources.all {
 		state.Ready[name] = source.isReady()
 	}
@@ -70,21 +78,22 @@ func (s *search) state() schedule.State {
 // progress returns the part of state on which deadlines depend. The caller holds the lock.
 func (s *search) progress() schedule.Progress {
 	return schedule.Progress{Judged: s.tally.stats.Judged, Lost: s.tally.stats.Lost, HasMixed: s.mixes.hasMixed,
-		HasTooFewKinds: s.tally.hasTooFewKinds(), TableTime: s.ledger.timeOfTable()}
+		HasTooFewKinds: s.tally.hasTooFewKinds(), FieldDiffTime: s.ledger.timeOnFieldDiffs()}
 }
 
-// isOver reports progress between two checks, and whether the job must end. No limit ends a likely violation.
-func (s *search) isOver(j job) bool {
+// isOutOfTime reports whether a job has passed its deadline. A log that is likely a violation has none. It is called
+// between two checks, and also updates the display of progress.
+func (s *search) isOutOfTime(j job) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if j.source == schedule.Given {
 		s.schedule.NoteGiven(time.Now())
 	}
 	s.reportProgress()
-	return !j.proposal.IsUrgent && s.schedule.IsLate(time.Now(), j.source, s.progress())
+	return !j.proposal.IsUrgent && s.schedule.IsPastDeadline(time.Now(), j.source, s.progress())
 }
 
-// stats returns the counts so far. The caller holds the lock, or all jobs have ended.
+// stats returns the counts so far. The caller holds the lock, or all workers have ended.
 func (s *search) stats() Stats {
 	stats := s.tally.stats
 	stats.Walked = s.frontier.Walked()
@@ -94,29 +103,32 @@ func (s *search) stats() Stats {
 
 func (s *search) reportProgress() { s.options.Progress(s.stats()) }
 
-// finish enters a log that has met its checks. run is its plain run, or nil if it had no command that could be applied.
-func (s *search) finish(j job, judged script, run *result) {
-	var mayFail bool
+// recordJudgedLog records a log whose checks have ended. run is its uninterrupted run, or nil if the log had no command
+// that could be applied.
+func (s *search) recordJudgedLog(j job, judged script, run *runResult) {
+	var isFailureExpected bool
 	s.update(func() {
 		s.tally.countDropped(j.dropped)
-		// A walk may propose a log for its panic alone.
-		mayFail = j.source == schedule.Generated && (s.tally.stats.Judged > 0 || s.frontier.HasWaypoints())
+
+		// A walk may propose a log only for its panic. That is no loss, as long as other entries are known to work.
+		isFailureExpected = j.source == schedule.Generated && (s.tally.stats.Judged > 0 || s.frontier.HasWaypoints())
 	})
 
 	switch {
 	case run != nil:
-		s.settle(j, judged, run)
+		s.recordCoverage(j, judged, run)
 		s.noteDenials(j, judged, run)
-		s.count(j, judged, run)
-	case mayFail, s.ledger.isDecided():
+		s.tallyJudgedLog(j, judged, run)
+	case isFailureExpected, s.ledger.isDecided():
 		s.frontier.Release(j.proposal, nil)
 	default:
-		s.lose(j, &abandonment{reason: "Apply failed at too many entries"})
+		s.recordLostLog(j, &abandonment{reason: "Apply failed at too many entries"})
 	}
 }
 
-// settle tells the frontier what a judged log has reached, and gives the log to the corpus if that is new.
-func (s *search) settle(j job, judged script, run *result) {
+// recordCoverage tells the frontier which code a judged log has reached. It gives a mixed or generated log to the
+// corpus if no saved or recorded log reaches all of that code.
+func (s *search) recordCoverage(j job, judged script, run *runResult) {
 	goals := s.frontier.GoalsIn(judged.Entries, run.Replies)
 	if run.covers {
 		s.frontier.Release(j.proposal, goals)
@@ -133,8 +145,9 @@ func (s *search) settle(j job, judged script, run *result) {
 	s.options.Keep(log)
 }
 
-// noteDenials enters what the sandbox has denied in a judged log. A made-up path does not make the search undecided.
-func (s *search) noteDenials(j job, judged script, run *result) {
+// noteDenials records what the sandbox has denied in a judged log. An entry that was rejected after a denial makes the
+// search undecided, unless the log has generated entries, which may name made-up paths.
+func (s *search) noteDenials(j job, judged script, run *runResult) {
 	if run.Denied != "" {
 		s.ledger.caveat("the sandbox did not let the machine " + run.Denied)
 	}
@@ -148,8 +161,8 @@ func (s *search) noteDenials(j job, judged script, run *result) {
 	}
 }
 
-// count enters a judged log into the tally and the sources.
-func (s *search) count(j job, judged script, run *result) {
+// tallyJudgedLog adds a judged log to the counts of the tally and of the sources.
+func (s *search) tallyJudgedLog(j job, judged script, run *runResult) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.tally.countLog(judged, run)
@@ -163,12 +176,12 @@ func (s *search) count(j job, judged script, run *result) {
 	s.reportProgress()
 }
 
-// lose enters a log that could not be judged.
-func (s *search) lose(j job, a *abandonment) {
+// recordLostLog records a log that could not be judged, and keeps later mixes from failing in the same way.
+func (s *search) recordLostLog(j job, a *abandonment) {
 	s.frontier.Release(j.proposal, nil)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if j.source == schedule.Generated && s.generated.excuse(j, a) {
+	if j.source == schedule.Generated && s.generated.tolerateLoss(j, a) {
 		return
 	}
 
@@ -182,10 +195,10 @@ func (s *search) lose(j job, a *abandonment) {
 	s.reportProgress()
 }
 
-// giveBack enters a log that the end of the search has cut short.
-func (s *search) giveBack(j job) {
+// recordUnfinishedLog records a log whose checks the end of the search has interrupted.
+func (s *search) recordUnfinishedLog(j job) {
 	s.frontier.GiveBack(j.proposal)
 	if j.source == schedule.Given {
-		s.update(func() { s.given.cut++ })
+		s.update(func() { s.given.unfinished++ })
 	}
 }

@@ -12,11 +12,15 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
-// hasFault reports whether the process was killed in the run, or a write has failed.
-func (r *result) hasFault() bool { return len(r.Interruptions) > 0 && r.Interruptions[0].IsFault() }
+// A finding after a kill or a failing write need not be caused by that fault, or by the user's code. A clean restart
+// may show it too, or the kill may have hit a test's fake or a database's own Open. This file makes the control runs
+// that rule such causes out, and lets package policy lower the severity accordingly.
 
-// failsWrite reports whether the run is meant to fail one.
-func (r *result) failsWrite() bool {
+// hasFault reports whether the process was killed in the run, or a write has failed.
+func (r *runResult) hasFault() bool { return len(r.Interruptions) > 0 && r.Interruptions[0].IsFault() }
+
+// failsWrite reports whether the run is meant to fail a write.
+func (r *runResult) failsWrite() bool {
 	return slices.ContainsFunc(r.ops, func(op session.Op) bool {
 		interrupt, _ := op.(session.Interrupt)
 		return interrupt.By == session.FailWrite
@@ -25,37 +29,40 @@ func (r *result) failsWrite() bool {
 
 // blameFault returns the new findings that are due to the fault and to the user's code, with their final severity.
 func (c *comparison) blameFault(found []*finding) []*finding {
-	if found = c.ledger.unknown(found); len(found) == 0 || !c.other.hasFault() {
+	if found = c.ledger.unreported(found); len(found) == 0 || !c.other.hasFault() {
 		return nil
 	}
 	if c.check.Plan.FailsWrite {
 		c.locateWrite()
 	}
 
+	// All findings share the control runs, and each run is made only if the policy asks for it.
 	controls, repairs := sync.OnceValue(c.runControls), sync.OnceValue(c.restoreRepairs)
 	uncut := sync.OnceValue(c.runUncut)
 	for _, f := range found {
 		var removal string
-		f.severity = min(f.severity, c.weigh(f, evidence{
+		f.severity = min(f.severity, c.faultCeiling(f, evidence{
 			policy.InTestFile:       func() bool { return c.other.hasInterruption(session.Interruption.IsInTestFile) },
 			policy.StoreFailsToOpen: func() bool { return f.failsToStart() && c.other.hasInterruption(opensStore) },
-			policy.FailsWhenClean:   func() bool { return controls().isBroken },
-			policy.DiffersWhenClean: func() bool { return slices.ContainsFunc(controls().found, f.sameKind) },
-			policy.DeniedInRecovery: func() bool { return !slices.Contains(controls().denied, c.other.DeniedAfterInit) },
+			policy.FailsWhenClean:   func() bool { return controls().fails },
+			policy.DiffersWhenClean: func() bool { return slices.ContainsFunc(controls().found, f.matches) },
+			policy.DeniedInRecovery: func() bool {
+				return !slices.Contains(controls().denied, c.other.DeniedAfterInit)
+			},
 
 			policy.OpensStore:     func() bool { return c.other.hasInterruption(opensStore) },
 			policy.Inconclusive:   f.isInconclusive,
 			policy.RestoreRepairs: repairs,
 			policy.DoubtfulStart:  c.hasDoubtfulStart,
 			policy.NeedsCutInStore: func() bool {
-				return c.other.hasInterruption(cutsStore) && !slices.ContainsFunc(uncut().found, f.sameKind)
+				return c.other.hasInterruption(cutsStore) && !slices.ContainsFunc(uncut().found, f.matches)
 			},
 			policy.CleanupRemovesFiles: func() bool {
 				removal = c.removalInCleanup()
 				return removal != ""
 			},
 		}))
-		f.excuse += removal
+		f.whyOnlyWarns += removal
 	}
 
 	if c.isAbandoned() {
@@ -64,7 +71,7 @@ func (c *comparison) blameFault(found []*finding) []*finding {
 	return slices.DeleteFunc(found, func(f *finding) bool { return f.severity == policy.None })
 }
 
-// unjudgedFaults has the clause of the verdict for each fact that leaves a fault unjudged.
+// unjudgedFaults has, for each fact that leaves a fault unjudged, the reason that the verdict gives.
 var unjudgedFaults = map[policy.Fact]string{
 	policy.InTestFile:       "a test file made the change",
 	policy.StoreFailsToOpen: "the store itself does not open after a fault in its Open",
@@ -72,8 +79,8 @@ var unjudgedFaults = map[policy.Fact]string{
 	policy.DeniedInRecovery: "the sandbox denied an action of the recovery",
 }
 
-// faultExcuses has finding.excuse for each fact that leaves only a warning.
-var faultExcuses = map[policy.Fact]string{
+// whyFaultOnlyWarns has, for each fact that limits a finding to a warning, the sentence that the report gives.
+var whyFaultOnlyWarns = map[policy.Fact]string{
 	policy.OpensStore:   "The store was in its own Open, so this may be a defect of the store.",
 	policy.Inconclusive: "This only warns, since the machine may be waiting, or unreadable only to Lockstep.",
 	policy.NeedsCutInStore: "This only warns, since it needs a part of one of the store's own writes. The store may not " +
@@ -85,8 +92,10 @@ var faultExcuses = map[policy.Fact]string{
 		"server. To make this a violation, let it only close the machine.",
 }
 
-// weigh returns the worst severity of f, and notes the excuse that has limited it.
-func (c *comparison) weigh(f *finding, excuses evidence) policy.Severity {
+// faultCeiling returns the worst severity that f may have, given the facts that can excuse a finding after a fault. It
+// records the deciding fact in f, or in the run if the fault stays unjudged.
+func (c *comparison) faultCeiling(f *finding, excuses evidence) policy.Severity {
+	// The policy stops at the first rule that matches, so the last fact that it finds true has decided.
 	var decisive policy.Fact
 	for fact, holds := range excuses {
 		excuses[fact] = func() bool {
@@ -98,20 +107,23 @@ func (c *comparison) weigh(f *finding, excuses evidence) policy.Severity {
 	}
 	worst := c.classify(policy.Fault, f.facts(), excuses)
 
-	f.excuse = faultExcuses[decisive]
-	if decisive == policy.NeedsCutInStore { // the store's defect must not stand for one of the user's
+	f.whyOnlyWarns = whyFaultOnlyWarns[decisive]
+
+	// A check with IsOneDefect has only one report. A defect of the store must not take the place of a defect of the
+	// user's.
+	if decisive == policy.NeedsCutInStore {
 		ofStore := *f.check
 		ofStore.IsOneDefect = false
 		f.check = &ofStore
 	}
-	if reason, ok := unjudgedFaults[decisive]; ok && c.repeated == nil {
+	if reason, ok := unjudgedFaults[decisive]; ok && c.confirming == nil {
 		c.other.unjudged = decisive
 		c.ledger.caveat("some crashes or failing writes were not judged, since " + reason)
 	}
 	return worst
 }
 
-func (r *result) hasInterruption(is func(session.Interruption) bool) bool {
+func (r *runResult) hasInterruption(is func(session.Interruption) bool) bool {
 	return slices.ContainsFunc(r.Interruptions, is)
 }
 
@@ -119,11 +131,13 @@ func opensStore(seen session.Interruption) bool { return seen.Place.OpensStore }
 
 func cutsStore(seen session.Interruption) bool { return seen.IsCut && seen.Place.InStore }
 
+// failsToStart reports whether f is a failure of the constructor or of Restore.
 func (f *finding) failsToStart() bool {
 	return f.failure != nil && (f.failure.Op == protocol.New || f.failure.Op == protocol.Restore)
 }
 
-// isInconclusive is policy.Inconclusive.
+// isInconclusive reports whether f is a failure that a correct machine may have after a fault. A hang without a
+// deadlock may be a wait for a lock to expire, and a state may be unreadable only to the judge.
 func (f *finding) isInconclusive() bool {
 	failed := f.failure
 	if failed.HasHung() {
@@ -132,23 +146,27 @@ func (f *finding) isInconclusive() bool {
 	return failed.Is(session.Unreadable, session.OutOfMemory) || failed != nil && failed.Op == protocol.Capture
 }
 
-// locateWrite adds its place to the failed write. Only a process whose call is held can tell that.
+// locateWrite adds the user's source lines to the failed write of the other run. A stack can be read only while the
+// sandbox holds the call, so it repeats the run with a kill at the same point.
 func (c *comparison) locateWrite() {
 	if killed := c.play(c.script, c.check.Plan.UntilFault(session.Kill)); killed.hasFault() {
 		c.other.Interruptions[0].Place = killed.Interruptions[0].Place
 	}
 }
 
-// control is the outcome of runs that replace the other run of a comparison.
-type control struct {
+// controlOutcome is the outcome of control runs, each of which is compared with the base run in place of the other run.
+type controlOutcome struct {
 	found []*finding
-	// isBroken is set after a failure or a violation, either of which ends a comparison early.
-	isBroken bool
-	// denied has the values of DeniedAfterInit with which the machine works.
+	// fails is set if a run has failed, or has a finding of the check's worst severity. Either ends a comparison early,
+	// so found may be incomplete.
+	fails bool
+	// denied has the actions that the sandbox has denied after initialization, in the base run and in the control runs.
+	// It includes "".
 	denied []string
 }
 
-func (c *comparison) runInstead(runs ...*check.Run) (out control) {
+// runInstead compares each of the runs with the base run, until one fails.
+func (c *comparison) runInstead(runs ...*check.Run) (out controlOutcome) {
 	out.denied = []string{"", c.base.DeniedAfterInit}
 	for _, r := range runs {
 		run := c.play(c.script, r)
@@ -156,33 +174,37 @@ func (c *comparison) runInstead(runs ...*check.Run) (out control) {
 		out.found = append(out.found, instead.collect()...)
 		out.denied = append(out.denied, run.DeniedAfterInit)
 
-		hasFailed := !run.isComplete() || run.failure != nil && c.base.failure == nil
+		hasFailed := !run.isComplete() || (run.failure != nil && c.base.failure == nil)
 		isWorst := func(f *finding) bool { return f.severity == c.ceiling() }
-		if out.isBroken = hasFailed || slices.ContainsFunc(out.found, isWorst); out.isBroken {
+		if out.fails = hasFailed || slices.ContainsFunc(out.found, isWorst); out.fails {
 			break
 		}
 	}
 	return out
 }
 
-func (c *comparison) runControls() control { return c.runInstead(c.check.Plan.Controls()...) }
+// runControls repeats the other run without its fault. A kill becomes a clean stop before or after the interrupted
+// call.
+func (c *comparison) runControls() controlOutcome { return c.runInstead(c.check.Plan.Controls()...) }
 
-// runUncut repeats the fault without its cut, so that no part of the write happens.
-func (c *comparison) runUncut() control {
+// runUncut repeats the fault without cutting its write, so that no part of the write is stored.
+func (c *comparison) runUncut() controlOutcome {
 	p := *c.check.Plan
 	p.PageEnd = 0
 	return c.runInstead(p.Check().Other)
 }
 
-// restoreRepairs is policy.RestoreRepairs.
+// restoreRepairs reports whether the finding needs a start that skips Restore, and vanishes if the start restores the
+// snapshot.
 func (c *comparison) restoreRepairs() bool {
 	return c.check.SkipsRestore() && dependsOnSkipOption(c.check, c.other) && !c.otherStartFails()
 }
 
-// removalInCleanup returns a sentence that names the evidence for policy.CleanupRemovesFiles, or "". A store also
-// removes files as it closes, and a server its lock file. So the removal must be at a line of a test file, or leave the
-// machine as new.
+// removalInCleanup returns a sentence that names a removal of the machine's files by a cleanup of lockstepFSM, or "". A
+// store also removes files as it closes, and a server removes its lock file. So a removal counts only if a line of a
+// test file makes it, or if a clean restart leaves the machine as new.
 func (c *comparison) removalInCleanup() string {
+	// A kill at the zero point lists all changes of the cleanups. A kill at one of them shows its source line.
 	killAt := func(at session.Point) session.Interruption {
 		return append(c.play(c.script, check.InCleanup(at)).Interruptions, session.Interruption{})[0]
 	}
@@ -208,5 +230,6 @@ func (rn *runner) restartsAsNew(s script) bool {
 	s.Cut = len(s.Entries)
 	state := rn.play(s, check.AtCut(session.Restart{})).Cut
 	isLeft := func(d image.Difference) bool { return !rn.noise.has(d) }
-	return state != nil && !slices.ContainsFunc(image.Distinct(rn.empty.Image, state), isLeft) && !rn.restartsWithData(s)
+	return state != nil && !slices.ContainsFunc(image.Distinct(rn.emptyState.Image, state), isLeft) &&
+		!rn.restartsWithData(s)
 }

@@ -8,17 +8,19 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/ddmin"
 )
 
-// shrinker removes the entries that a finding does not need.
+// shrinker removes the entries that a finding does not need from its script, which is a log with the position of a
+// snapshot.
 type shrinker struct {
 	// best is the shortest script that has failed.
 	best script
 	// fails reports whether a script still shows the finding, and returns the part of it that does.
-	fails func(script) (script, bool)
-	until time.Time
+	fails    func(script) (script, bool)
+	deadline time.Time
 }
 
+// try makes s the best script if it still fails, and reports whether it does. After the deadline, it runs nothing.
 func (k *shrinker) try(s script) bool {
-	if time.Now().After(k.until) {
+	if time.Now().After(k.deadline) {
 		return false
 	}
 	shown, fails := k.fails(s)
@@ -30,10 +32,11 @@ func (k *shrinker) try(s script) bool {
 
 func (k *shrinker) length() int { return len(k.best.Entries) }
 
-// removeRanges tries ranges of ever smaller sizes. A script that fails only sometimes gets retries.
+// removeRanges tries to remove ranges of ever smaller sizes. Each script gets retries further runs, for a finding that
+// appears only sometimes.
 func (k *shrinker) removeRanges(retries int) {
 	for from, to := range ddmin.Minimal(k.length) {
-		if time.Now().After(k.until) {
+		if time.Now().After(k.deadline) {
 			return
 		}
 		s := k.best.Without(from, to)
@@ -61,7 +64,7 @@ func (k *shrinker) removeBlocks() {
 	}
 }
 
-// removePairs shrinks a short script further. Some entries can go only together, such as two that cancel out.
+// removePairs shrinks a short script further. Some entries can be removed only together, such as two that cancel out.
 func (k *shrinker) removePairs() {
 	const short = 12
 	if k.length() > short {
@@ -75,8 +78,9 @@ func (k *shrinker) removePairs() {
 	}
 }
 
-// removeEvents tries one term, and no gaps. The story shows those that the finding needs.
-func (k *shrinker) removeEvents() {
+// removeTermsAndGaps tries to give all entries one term, and then to close the gaps between their indexes. So a report
+// shows only the changes of leader and the gaps that the finding needs.
+func (k *shrinker) removeTermsAndGaps() {
 	for _, even := range []func(e *entry, before entry){
 		func(e *entry, before entry) { e.Term = before.Term },
 		func(e *entry, before entry) { e.Index = before.Index + 1 + min(1, e.Term-before.Term) }, // the leader's no-op

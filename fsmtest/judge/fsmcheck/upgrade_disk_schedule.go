@@ -13,45 +13,54 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
-// Each start on the old disk needs two processes or more. So only some scripts get them, on the budget of faults.
+// In an upgrade, the new version must start on the files that the old version has left, also after a kill. Each such
+// start needs two processes or more, so only some scripts get them, on the search's budget for faults. This file
+// chooses those scripts, and the points at which a start is killed. upgrade_disk.go judges each start.
 
 const (
-	// killsPerScript follow the clean starts of a script. A replay has no other script, and gets more.
-	killsPerScript, killsPerReplay = 6, 24
-	// edgePoints is the number of points at each end of a call that have a killClass of their own.
+	// killsPerScript limits the kills that follow the clean starts of a script.
+	killsPerScript = 6
+	// killsPerReplay replaces killsPerScript in a replay, which has no other scripts.
+	killsPerReplay = 24
+	// edgePoints is the number of points at each end of a call that get a killClass each. The points between them share
+	// one.
 	edgePoints = 6
 )
 
-// diskTrials is what the jobs of an upgrade have tried on the old disk.
-type diskTrials struct {
-	// judged counts the starts, and obstacle says why the first unjudged one could not be judged.
-	judged   int
-	obstacle string
-	// hasHadNoFiles is set once the old machine has left none.
+// oldDiskTally counts the starts that all workers of an upgrade have tried on the old disk.
+type oldDiskTally struct {
+	// judged counts the starts that could be judged.
+	judged int
+	// whyUnjudged is the reason for the first start that could not be judged, or "".
+	whyUnjudged string
+	// hasHadNoFiles is set once the old machine has left no files in its folder.
 	hasHadNoFiles bool
-	// kinds has the kinds of command that have written a folder.
+	// kinds has the kinds of command that have succeeded in the old logs so far.
 	kinds map[string]bool
-	// kills counts the kills of each class that has been listed.
+	// kills has a key for each class of kill that a clean start has listed, with the number of kills that were tried.
 	kills map[killClass]int
 }
 
-// killClass has the points that are alike in all scripts.
+// killClass identifies the kills that are alike across scripts, such as "before the second rename of a start without a
+// snapshot".
 type killClass struct {
 	in          check.Call
 	hasSnapshot bool
-	// at counts from the end of the call if its Nth is negative, and stands for the middle if that is 0.
+	// at is the point in the call. A negative Nth counts from the call's end, and 0 stands for all points in its
+	// middle.
 	at session.Point
 }
 
 // diskKill is a point at which a start can be killed.
 type diskKill struct {
-	disk  *oldDisk
+	disk  *oldDiskTrial
 	fault check.Fault
 	class killClass
 }
 
-// rarity is greater for a kill that is less likely to show a defect of the upgrade.
-func (k diskKill) rarity() int {
+// costFactor is greater for a kill that is less likely to show a defect of the upgrade. Such kills are tried less
+// often.
+func (k diskKill) costFactor() int {
 	switch restores := k.class.hasSnapshot && !k.disk.start.skipsRestore; {
 	case restores, k.class.in == check.InApply: // most changes of Restore and Apply are no migration
 		return 5
@@ -61,30 +70,34 @@ func (k diskKill) rarity() int {
 	return 3
 }
 
-// tryOldDisks judges starts on the old disk with the script of an exchange, if it is their turn. It loses no log.
-func (p *pair) tryOldDisks(x *exchange) {
+// tryOldDisks judges starts on the old disk with the script of a trial that has passed, if the budget allows. A start
+// that cannot be judged does not abandon the log.
+func (p *versionPair) tryOldDisks(x *upgradeTrial) {
 	us, s := p.search, x.script
-	hasPassed := p.abandoned() == nil && x.original.isComplete() && !slices.ContainsFunc(x.found, (*mismatch).failsUpgrade)
-	if !p.new.facts.HasFolder || !hasPassed || !us.takesDiskTurn(x) {
+	hasPassed := p.abandoned() == nil && x.oldRun.isComplete() &&
+		!slices.ContainsFunc(x.found, (*mismatch).failsUpgrade)
+	if !p.new.machine.HasFolder || !hasPassed || !us.beginDiskTurn(x) {
 		return
 	}
 	defer us.update(func() { us.schedule.End(time.Now(), schedule.Faults) })
-	defer p.new.host.Stop() // other runs need a process whose writes do not wait
+	defer p.new.host.Stop() // its writes wait for the sandbox's supervisor, which other runs must not do
 
 	for _, v := range p.both() {
-		v.keepsState(x.oldLog()) // it sets hasKeptState
+		v.learnKeptState(x.oldLog()) // it sets hasKeptState
 	}
-	p.resume()
+	p.clearAbandoned()
 
-	// Restore repairs most damage, and later entries may overwrite it.
+	// Restore repairs most corruption, and later entries may overwrite it. So the first script has neither a snapshot
+	// nor later entries, the second adds the entries, and the third the snapshot. Script.Lag is the position of the
+	// snapshot.
 	plain := s
 	plain.Lag = 0
 	scripts := []script{plain.UpTo(s.Cut)}
 	if s.Cut < len(s.Entries) {
 		scripts = append(scripts, plain)
 	}
-	if x.original.Final != nil {
-		if s.UpTo(s.Lag).Commands() == 0 || !us.options.isReplay && p.old.logs%2 == 1 {
+	if x.oldRun.Final != nil {
+		if s.UpTo(s.Lag).Commands() == 0 || (!us.options.isReplay && p.old.logNumber%2 == 1) {
 			s.Lag = s.Cut
 		}
 		scripts = append(scripts, s)
@@ -93,7 +106,7 @@ func (p *pair) tryOldDisks(x *exchange) {
 	var kills []diskKill
 	for _, s := range scripts {
 		for _, d := range p.oldDisks(s) {
-			if d.try(nil) {
+			if d.tryStart(nil) {
 				kills = append(kills, d.listKills()...)
 			}
 		}
@@ -101,16 +114,17 @@ func (p *pair) tryOldDisks(x *exchange) {
 	p.tryKills(x.script, kills)
 }
 
-// takesDiskTurn reports whether an exchange gets starts on the old disk. If so, their account is running.
-func (us *upgradeSearch) takesDiskTurn(x *exchange) bool {
+// beginDiskTurn reports whether a trial gets starts on the old disk. If so, it begins a job of faults in the schedule,
+// which the caller must end.
+func (us *upgradeSearch) beginDiskTurn(x *upgradeTrial) bool {
 	us.mu.Lock()
 	defer us.mu.Unlock()
 
-	// A migration may forget the data of one kind of command.
+	// A migration may forget the data of one kind of command, so a log with a new kind is due whatever the budget.
 	known := len(us.disks.kinds)
 	for at, e := range x.oldLog().Entries {
-		if x.original.succeeded(at) {
-			us.disks.kinds[x.old.kindOf(e, x.original.Replies[at])] = true
+		if x.oldRun.succeeded(at) {
+			us.disks.kinds[x.old.kindOf(e, x.oldRun.Replies[at])] = true
 		}
 	}
 
@@ -127,29 +141,32 @@ func (us *upgradeSearch) hasEndedStarts() bool {
 	return us.ledger.isDecided() || us.faults.hangs >= maxFaultHangs
 }
 
-// try judges and reports one start, and reports whether the node has worked. kill may be nil.
-func (d *oldDisk) try(kill *check.Fault) bool {
+// tryStart judges one start, and reports its mismatches. It returns whether the node has applied all entries and agrees
+// with its peers. kill may be nil.
+func (d *oldDiskTrial) tryStart(kill *check.Fault) bool {
 	us := d.search
-	defer d.resume()
+	defer d.clearAbandoned()
 	if us.ledger.isDecided() {
 		return false
 	}
 
-	start := d.judge(kill).start
+	start := d.judgeStart(kill).start
 	us.countStart(start)
 	d.new.noteMapping(start.run)
-	d.resume()
+	d.clearAbandoned()
 
-	// The report may find that the mismatches were only noise.
+	// Reporting may reveal that a version is nondeterministic at the mismatches. The start is then judged again without
+	// those places.
 	noise := len(d.noise)
 	d.reportAll(d.found)
 	if len(d.noise) > noise {
-		return d.try(kill)
+		return d.tryStart(kill)
 	}
-	hasAppliedAll := start.obstacle == "" && start.run.Done >= len(start.ops(d.script))
+	hasAppliedAll := start.whyUnjudged == "" && start.run.Done >= len(start.ops(d.script))
 	return hasAppliedAll && !d.has(start.rule())
 }
 
+// countStart adds a start to the tally and to the budget.
 func (us *upgradeSearch) countStart(start *diskStart) {
 	us.mu.Lock()
 	defer us.mu.Unlock()
@@ -159,7 +176,7 @@ func (us *upgradeSearch) countStart(start *diskStart) {
 	if start.run != nil && start.run.failure.HasHung() {
 		us.faults.hangs++
 	}
-	switch start.obstacle {
+	switch start.whyUnjudged {
 	case noOldFiles:
 		us.disks.hasHadNoFiles = true
 	case "":
@@ -168,13 +185,13 @@ func (us *upgradeSearch) countStart(start *diskStart) {
 			us.tally.stats.Kills++
 		}
 	default:
-		us.disks.obstacle = cmp.Or(us.disks.obstacle, start.obstacle)
+		us.disks.whyUnjudged = cmp.Or(us.disks.whyUnjudged, start.whyUnjudged)
 	}
 }
 
-// listKills returns the points of the last start, which was clean. A kill after each call finds a migration that is
-// only complete in memory.
-func (d *oldDisk) listKills() (kills []diskKill) {
+// listKills returns the kills that are possible in the last start, which was clean: one of the old version, and one
+// before each change of a file. A further kill after each call finds a migration that is complete only in memory.
+func (d *oldDiskTrial) listKills() (kills []diskKill) {
 	class := killClass{in: check.InShutdown, hasSnapshot: d.start.snapshot != nil}
 	kills = append(kills, diskKill{disk: d, fault: check.Fault{In: class.in}, class: class})
 
@@ -198,8 +215,9 @@ func (d *oldDisk) listKills() (kills []diskKill) {
 	return kills
 }
 
-// tryKills tries the saved kill of a script, and those whose classes have had the fewest.
-func (p *pair) tryKills(s script, kills []diskKill) {
+// tryKills tries the kill that was saved with the log, if any, and then kills from the classes that have had the
+// fewest.
+func (p *versionPair) tryKills(s script, kills []diskKill) {
 	us, saved := p.search, p.old.job.fault
 	if why := p.new.whyNoFaults(); why != "" {
 		reason := "no crash was tried on the old disk, since " + why
@@ -214,18 +232,18 @@ func (p *pair) tryKills(s script, kills []diskKill) {
 		disks := p.oldDisks(s)
 		unjudged := 0
 		for _, d := range disks {
-			if !d.try(saved) && d.start != nil && d.start.obstacle != "" {
+			if !d.tryStart(saved) && d.start != nil && d.start.whyUnjudged != "" {
 				unjudged++
 			}
 		}
 		if unjudged == len(disks) {
-			us.ledger.undecided("the saved crash could not be judged: " + disks[0].start.obstacle)
+			us.ledger.undecided("the saved crash could not be judged: " + disks[0].start.whyUnjudged)
 		}
 	}
 
 	random := rand.New(rand.NewPCG(us.options.Seed+1, uint64(p.old.job.number)))
 	random.Shuffle(len(kills), func(i, j int) { kills[i], kills[j] = kills[j], kills[i] })
-	for n := 0; n < killsPerScript || us.options.isReplay && n < killsPerReplay; n++ {
+	for n := 0; n < killsPerScript || (us.options.isReplay && n < killsPerReplay); n++ {
 		i := us.takeKill(kills)
 		if i < 0 {
 			return
@@ -234,11 +252,11 @@ func (p *pair) tryKills(s script, kills []diskKill) {
 		next := kills[i]
 		kills = slices.Delete(kills, i, i+1)
 		next.fault.Tears = next.fault.At.Verb == sandbox.Write && random.IntN(2) == 0
-		next.disk.try(&next.fault)
+		next.disk.tryStart(&next.fault)
 	}
 }
 
-// takeKill returns the position of the next kill to try, or -1.
+// takeKill returns the position in kills of the next kill to try, or -1 if none is left or the budget is spent.
 func (us *upgradeSearch) takeKill(kills []diskKill) int {
 	us.mu.Lock()
 	defer us.mu.Unlock()
@@ -251,7 +269,7 @@ func (us *upgradeSearch) takeKill(kills []diskKill) int {
 		return -1
 	}
 
-	cost := func(k diskKill) int { return (1 + us.disks.kills[k.class]) * k.rarity() }
+	cost := func(k diskKill) int { return (1 + us.disks.kills[k.class]) * k.costFactor() }
 	next := slices.MinFunc(kills, func(a, b diskKill) int { return cmp.Compare(cost(a), cost(b)) })
 	us.disks.kills[next.class]++
 	return slices.Index(kills, next)
@@ -261,12 +279,12 @@ func (us *upgradeSearch) takeKill(kills []diskKill) int {
 func (us *upgradeSearch) diskCaveats() (caveats []string) {
 	const untried = "no start of the new version on the old one's disk was tried"
 	switch t := us.disks; {
-	case t.obstacle != "":
-		caveats = append(caveats, "some starts on the old disk could not be judged: "+t.obstacle)
+	case t.whyUnjudged != "":
+		caveats = append(caveats, "some starts on the old disk could not be judged: "+t.whyUnjudged)
 	case t.judged > 0:
 	case t.hasHadNoFiles:
 		caveats = append(caveats, untried+", since "+noOldFiles)
-	case us.observed.facts.HasFolder:
+	case us.observed.machine.HasFolder:
 		caveats = append(caveats, untried)
 	case us.observed.survey.Files, us.observed.survey.Database, us.observed.survey.Store:
 		caveats = append(caveats, untried+", since the machine has no folder from t.TempDir")
@@ -285,8 +303,8 @@ func (us *upgradeSearch) diskCaveats() (caveats []string) {
 		tried += min(n, 1)
 	}
 	if all := len(us.disks.kills); tried < all && len(us.ledger.violations) == 0 {
-		caveats = append(caveats, fmt.Sprintf("on the old disk, the process was killed at only %d of %d distinct points",
-			tried, all))
+		caveats = append(caveats,
+			fmt.Sprintf("on the old disk, the process was killed at only %d of %d distinct points", tried, all))
 	}
 	return caveats
 }

@@ -13,37 +13,46 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// mismatch is a finding about two versions.
+// mismatch is a finding of an upgrade: a way in which the old and the new version of a machine disagree. It is either a
+// call that fails, or a difference in a reply or a state. The trial that finds it classifies it with package policy.
 type mismatch struct {
 	rule     *upgradeRule
 	severity policy.Severity
-	// isUnusual is set if it needs an entry that no old server may have proposed.
+	// isUnusual is set if the mismatch needs an entry that no old server may have proposed.
 	isUnusual bool
-	// isAtNewCommand is policy.NewCommand, and isDifference is Violation.IsUpgradeDifference.
-	isAtNewCommand, isDifference bool
+	// isAtNewCommand is set if that entry is of a kind that only the new version knows.
+	isAtNewCommand bool
+	// isUpgradeDifference is set if the mismatch is a violation with Upgrade.FailOnDifferences, and a warning without.
+	isUpgradeDifference bool
 
-	// subject is the field, the function or the kind of command.
+	// subject names the field, the function or the kind of command, as a //lockstep:accept directive does.
 	subject string
-	// difference is zero unless it is a field of the state.
+	// difference is zero unless the mismatch is in a field of the state.
 	difference image.Difference
-	// cause is the same for all signs of one defect, such as the fields of a table. So is alias, unless it is "".
-	cause, alias string
-	// failure describes a call that has failed, and lines the values that differ.
-	failure string
-	lines   []string
-	// call is that call, and runner that of its version. Both are nil for a difference.
-	call   *session.Failure
+	// cause is the same for all signs of one defect, such as all columns of a table.
+	cause string
+	// alias is a second such name, or "". For example, one new validation may refuse several kinds of command.
+	alias string
+	// failureText describes the call that has failed, or is "".
+	failureText string
+	// lines show the values that differ.
+	lines []string
+	// failedCall is the call that has failed. It is nil for a difference.
+	failedCall *session.Failure
+	// runner belongs to the version whose call has failed. It is nil for a difference.
 	runner *runner
-	// unsetField is that of the failure. Unless it is "", the mismatch only warns.
+	// unsetField names the field that has caused a panic, if that is nil only because the machine's creation was
+	// guessed. Unless it is "", the mismatch is no violation.
 	unsetField string
 	// hint is further advice, or "".
 	hint string
 
-	// script shows it, and replies has the old version's replies before the upgrade.
-	script  script
+	// script has the entries that show the mismatch.
+	script script
+	// replies has the old version's replies to the entries before the upgrade.
 	replies map[int]session.Reply
-	// exchange has found it.
-	exchange *exchange
+	// trial is the trial that has found the mismatch.
+	trial *upgradeTrial
 }
 
 func (m *mismatch) unusualIf(is bool) *mismatch {
@@ -53,6 +62,7 @@ func (m *mismatch) unusualIf(is bool) *mismatch {
 
 func (m *mismatch) isViolation() bool { return m.severity == policy.Violation }
 
+// failsUpgrade reports whether m is a violation of the upgrade itself, and not of a rollback.
 func (m *mismatch) failsUpgrade() bool { return m.isViolation() && m.rule.stage != inRollback }
 
 // changesEffect reports whether m is a warning that leaves the upgrade undecided.
@@ -60,30 +70,32 @@ func (m *mismatch) changesEffect() bool {
 	return m.rule == effectDiffers && m.severity == policy.Undecided
 }
 
-// name returns the name by which a directive accepts m.
-func (m *mismatch) name() accept.Finding {
+// acceptName returns the name by which a directive accepts m.
+func (m *mismatch) acceptName() accept.Finding {
 	if m.isUnusual {
 		return accept.In(accept.UnusualEntry, subjectOf(m.subject))
 	}
 	return accept.In(m.rule.check, subjectOf(m.subject))
 }
 
-// key tells differences apart from other warnings, so that a harmless one with the same cause does not hide them.
+// key identifies the defect of m. A mismatch with isUpgradeDifference has a key of its own, so that a harmless warning
+// with the same cause does not hide it.
 func (m *mismatch) key() defectKey {
-	if m.isDifference {
-		return defectKey{check: string(m.name().Check), area: m.cause + ", between the versions"}
+	if m.isUpgradeDifference {
+		return defectKey{check: string(m.acceptName().Check), area: m.cause + ", between the versions"}
 	}
-	return defectKey{check: string(m.name().Check), area: m.cause}
+	return defectKey{check: string(m.acceptName().Check), area: m.cause}
 }
 
 // differenceOf returns the mismatch for a difference in the state after the old log.
-func (x *exchange) differenceOf(r *upgradeRule, d image.Difference) *mismatch {
+func (x *upgradeTrial) differenceOf(r *upgradeRule, d image.Difference) *mismatch {
 	table, _, _ := strings.Cut(areaOf(d), "[*]")
 	return &mismatch{rule: r, subject: areaOf(d), difference: d, cause: table, script: x.oldLog(),
 		lines: []string{x.differenceText(r, PathText(d.Path), d)}}
 }
 
-func (p *pair) differenceText(r *upgradeRule, place string, d image.Difference) string {
+// differenceText returns the line of a report that shows the two values at a place.
+func (p *versionPair) differenceText(r *upgradeRule, place string, d image.Difference) string {
 	before, after := d.Sides()
 	if isKey := d.After == nil && strings.HasSuffix(d.Path, "["+before+"]"); isKey {
 		before = "present"
@@ -92,22 +104,23 @@ func (p *pair) differenceText(r *upgradeRule, place string, d image.Difference) 
 }
 
 // failureOf returns the mismatch for a failure of a version after the old log.
-func (x *exchange) failureOf(v *version, r *upgradeRule, f *session.Failure) *mismatch {
+func (x *upgradeTrial) failureOf(v *version, r *upgradeRule, f *session.Failure) *mismatch {
 	return &mismatch{rule: r, subject: cmp.Or(f.Response.Function, f.Method), script: x.oldLog(),
-		cause: v.name + " " + f.Method + atClause(f), failure: v.failureText(f),
-		call: f, runner: v.runner, unsetField: v.program.UnsetField(&f.Response)}
+		cause: v.name + " " + f.Method + atClause(f), failureText: v.failureText(f),
+		failedCall: f, runner: v.runner, unsetField: v.program.UnsetField(&f.Response)}
 }
 
-// add adds a mismatch, and reports whether it counts.
-func (x *exchange) add(m *mismatch) bool {
-	// The directive for a violation also covers that change at an unusual entry.
+// add sets the severity of a mismatch, and adds it to the trial. It adds nothing and returns false if a directive
+// accepts the mismatch, or the log is abandoned.
+func (x *upgradeTrial) add(m *mismatch) bool {
+	// The directive for the rule's own check also covers the same mismatch at an unusual entry.
 	accepted := x.options.Accepted
 	isAcceptedIn := func(c accept.Check) bool {
 		isNamed := func(area string) bool { return accepted.Accepts(accept.In(c, subjectOf(area))) }
 		return isNamed(m.subject) || slices.ContainsFunc(aliasesOf(m.difference), isNamed) ||
 			AcceptsDeclared(accepted, c, m.difference)
 	}
-	if x.abandoned() != nil || isAcceptedIn(m.name().Check) || isAcceptedIn(m.rule.check) {
+	if x.abandoned() != nil || isAcceptedIn(m.acceptName().Check) || isAcceptedIn(m.rule.check) {
 		return false
 	}
 	if x.start != nil && slices.ContainsFunc(x.start.acceptedAs(m), isAcceptedIn) {
@@ -115,17 +128,17 @@ func (x *exchange) add(m *mismatch) bool {
 	}
 
 	m.severity = x.severityOf(m, x.search.failOnDifferences)
-	m.isDifference = x.severityOf(m, true) == policy.Violation && x.severityOf(m, false) == policy.Warning
+	m.isUpgradeDifference = x.severityOf(m, true) == policy.Violation && x.severityOf(m, false) == policy.Warning
 	if m.severity == policy.Undecided && m.unsetField != "" {
 		x.ledger.undecided("in a rollback, " + metadata.UnsetCaveat(m.unsetField))
 	}
-	m.replies = x.original.Replies
-	m.exchange = x
+	m.replies = x.oldRun.Replies
+	m.trial = x
 	x.found = append(x.found, m)
 	return true
 }
 
-func (x *exchange) severityOf(m *mismatch, failOnDifferences bool) policy.Severity {
+func (x *upgradeTrial) severityOf(m *mismatch, failOnDifferences bool) policy.Severity {
 	return policy.Classify(policy.Observation{Subject: policy.Upgrade, Facts: policy.Facts{
 		policy.Advisory:          m.rule.onlyWarns,
 		policy.ChangedEffect:     m.rule == effectDiffers,
@@ -140,14 +153,15 @@ func (x *exchange) severityOf(m *mismatch, failOnDifferences bool) policy.Severi
 	}})
 }
 
-func (x *exchange) has(r *upgradeRule) bool {
+func (x *upgradeTrial) has(r *upgradeRule) bool {
 	return slices.ContainsFunc(x.found, func(m *mismatch) bool { return m.rule == r })
 }
 
-// withOthers returns m and the other differences that its shrunk log shows. They are likely to have one cause.
+// withOthers returns m, and the similar mismatches that its trial has found at the same entry. They are likely to have
+// one cause, and share a report.
 func (m *mismatch) withOthers() []*mismatch {
 	all := []*mismatch{m}
-	for _, other := range m.exchange.found {
+	for _, other := range m.trial.found {
 		isAlike := other.isViolation() == m.isViolation() && (other.rule == m.rule || m.isViolation())
 		isThere := other.rule.stage == m.rule.stage && len(other.script.Entries) == len(m.script.Entries)
 		if other != m && isAlike && isThere {
@@ -155,11 +169,11 @@ func (m *mismatch) withOthers() []*mismatch {
 		}
 	}
 
-	// A lost row needs no line for each of its fields.
+	// If a whole row is lost, its fields need no mention of their own.
 	return slices.DeleteFunc(slices.Clone(all), func(part *mismatch) bool {
-		name := part.name()
+		name := part.acceptName()
 		return part != m && slices.ContainsFunc(all, func(whole *mismatch) bool {
-			return whole.cause == part.cause && whole.name() != name && whole.name().Covers(name)
+			return whole.cause == part.cause && whole.acceptName() != name && whole.acceptName().Covers(name)
 		})
 	})
 }

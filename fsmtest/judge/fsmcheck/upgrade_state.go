@@ -10,44 +10,55 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// compareStates judges the machines at the upgrade.
-func (x *exchange) compareStates(s *states) {
-	forward := x.compare(x.new, upgradeRole, s.fromOld, s.fromNew)
-	backward, roundTrip := x.seenByOld(rollbackRole, s.own, s.back), x.seenByOld(roundTripRole, s.own, s.roundTrip)
+// This file compares the states at the moment of an upgrade. Two machines of the new version have restored snapshots of
+// the same log, one written by each version. If they differ in data that the old version has too, that is a violation.
+// A difference in state that only the new version has is a warning. Fields may have been renamed, so the old version
+// decides which is which: it restores the new version's snapshots, and shows what it sees there.
+
+// compareStates adds the mismatches between the restored machines, in the upgrade and in a rollback.
+func (x *upgradeTrial) compareStates(s *upgradeStates) {
+	forward := x.compare(x.new, upgradeRole, s.newFromOld, s.newFromNew)
+	backward := x.seenByOld(rollbackRole, s.oldFromOld, s.oldFromNew)
+	roundTrip := x.seenByOld(roundTripRole, s.oldFromOld, s.roundTrip)
 	if len(forward) > 0 {
-		x.classify(s, forward, oldView{all: slices.Concat(backward, roundTrip),
+		x.classifyDifferences(s, forward, oldView{all: slices.Concat(backward, roundTrip),
 			isLossless: len(withoutProvisional(roundTrip)) == 0})
 	}
 	x.findLostValues(s)
 	x.compareUnread(s)
 
-	if s.own.state == nil {
+	if s.oldFromOld.state == nil {
 		x.ledger.caveat("the old version cannot restore some of its own snapshots, so those had no rollback")
 		return
 	}
-	x.checkRollback(x.oldLog(), s.back, s.roundTrip)
+	x.checkRollback(x.oldLog(), s.oldFromNew, s.roundTrip)
 
-	// That the old version sees a change of Apply is no defect of the rollback.
+	// A changed effect of Apply shows in both directions. It is a defect of the upgrade, and not of the rollback.
 	backward = slices.DeleteFunc(backward, func(d image.Difference) bool { return overlapsAny(d, forward) })
 	for _, d := range slices.Concat(backward, roundTrip) {
 		x.add(x.differenceOf(rollbackDiffers, d))
 	}
 }
 
-// oldView is what the old version sees in the new one's snapshots.
+// oldView is what the old version sees in the new version's snapshots.
 type oldView struct {
+	// all has the differences from the state that the old version restores from its own snapshot.
 	all []image.Difference
-	// isLossless is set if it sees no difference after a round trip.
+	// isLossless is set if the old version sees no difference in its own snapshot after the new version has restored
+	// and saved that.
 	isLossless bool
 }
 
-// classify adds the differences between the new version's machines. The old version decides which are in old data.
-func (x *exchange) classify(s *states, forward []image.Difference, seen oldView) {
-	isBlind := s.own.state == nil || s.back.state == nil
+// classifyDifferences adds a mismatch for each of the differences forward between the new version's two machines. Its
+// rule depends on whether the difference lies in old data.
+func (x *upgradeTrial) classifyDifferences(s *upgradeStates, forward []image.Difference, seen oldView) {
+	// If the old version cannot restore the snapshots, it shows nothing, and each difference counts as old data.
+	isBlind := s.oldFromOld.state == nil || s.oldFromNew.state == nil
 	restoresAll := !isBlind && s.roundTrip.state != nil && seen.isLossless
-	restored := keptPaths(s.own, s.fromOld)
+	restored := keptPaths(s.oldFromOld, s.newFromOld)
 
-	// Fields may have other names now. So a difference without a counterpart may be that of any field.
+	// Fields may have other names now. So if the old version sees a difference that matches none of forward by its
+	// path, any of them may be that difference.
 	unmatched := slices.IndexFunc(seen.all, func(d image.Difference) bool {
 		return !d.Provisional && !overlapsAny(d, forward) && !x.acceptsLoss(d)
 	})
@@ -56,8 +67,8 @@ func (x *exchange) classify(s *states, forward []image.Difference, seen oldView)
 		hasLoss := x.isMigratedWithLoss(s, d)
 		isOldData := hasLoss || overlapsAny(d, seen.all)
 		switch {
-		case x.new.isStamp(d):
-			x.add(x.differenceOf(stampDiffers, d))
+		case x.new.differsWhenEmpty(d):
+			x.add(x.differenceOf(emptyStateDiffers, d))
 		case !hasLoss && x.isReencoded(d):
 			x.add(x.differenceOf(encodingDiffers, d))
 		case isOldData || isBlind || unmatched >= 0:
@@ -67,27 +78,28 @@ func (x *exchange) classify(s *states, forward []image.Difference, seen oldView)
 					"If that field is gone on purpose, name it in //lockstep:drop."
 			}
 
-			// If Restore has lost nothing, Apply has changed. That is a changed outcome, though no reply shows it.
+			// If Restore has lost nothing, Apply has changed. That is a changed outcome, though no reply shows it. So
+			// it only warns if it needs an entry that the old tests lack.
 			isOutcome := restoresAll || restored[d.Path] || d.After == nil
-			x.add(m.unusualIf(isOutcome && x.hasUntested(x.script)))
+			x.add(m.unusualIf(isOutcome && x.hasUntestedEntry(x.script)))
 			s.hasDiverged = s.hasDiverged || !d.Provisional
 		default:
 			x.add(x.differenceOf(newStateDiffers, d))
-			s.newKinds = ordered.Add(s.newKinds, d.Kind)
+			s.newStatePatterns = ordered.Add(s.newStatePatterns, d.Kind)
 		}
 	}
 }
 
-// seenByOld returns the differences between two machines of the old version that are in its own data.
-func (x *exchange) seenByOld(role string, own, other *restoration) []image.Difference {
+// seenByOld returns the differences between two machines of the old version that lie in data which that version knows.
+func (x *upgradeTrial) seenByOld(role string, own, other *restoredMachine) []image.Difference {
 	ownTexts := sync.OnceValue(func() string { return strings.Join(textsOf(own.raw), "\n") })
 	return slices.DeleteFunc(x.compare(x.old, role, own, other), func(d image.Difference) bool {
-		return x.old.isStamp(d) || x.isReencoded(d) || isUnknownName(d, ownTexts)
+		return x.old.differsWhenEmpty(d) || x.isReencoded(d) || isUnknownName(d, ownTexts)
 	})
 }
 
-// acceptsLoss reports whether the owner has accepted that a field of the old version is gone.
-func (x *exchange) acceptsLoss(d image.Difference) bool {
+// acceptsLoss reports whether the user has accepted that a field of the old version is gone.
+func (x *upgradeTrial) acceptsLoss(d image.Difference) bool {
 	return slices.ContainsFunc([]accept.Check{accept.LostData, accept.LostValue}, func(c accept.Check) bool {
 		return x.options.Accepted.Accepts(NameOf(c, d)) || AcceptsDeclared(x.options.Accepted, c, d)
 	})
@@ -98,8 +110,9 @@ func overlapsAny(d image.Difference, others []image.Difference) bool {
 	return slices.ContainsFunc(others, func(other image.Difference) bool { return areNested(d.Kind, other.Kind) })
 }
 
-// checkRollback adds the first failure of the old version to restore a snapshot that the new one has taken after s.
-func (x *exchange) checkRollback(s script, restored ...*restoration) {
+// checkRollback adds a mismatch for the first failure among restored. Those are machines of the old version that got a
+// snapshot which the new version had taken after the script s.
+func (x *upgradeTrial) checkRollback(s script, restored ...*restoredMachine) {
 	for _, r := range restored {
 		if r.state == nil && r.failure != nil && !x.has(rollbackFails) {
 			m := x.failureOf(x.old, rollbackFails, r.failure)

@@ -10,12 +10,15 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// describe tells mismatches with one cause to the user.
-func (p *pair) describe(all []*mismatch) *Violation {
+// This file words a confirmed mismatch between the two versions of an upgrade for the user, as a Violation: a headline,
+// the story (the calls that lead to it), the values that differ, advice, and a log for --replay.
+
+// describe returns the report of mismatches that have one cause. all[0] supplies the story and the advice.
+func (p *versionPair) describe(all []*mismatch) *Violation {
 	m := all[0]
 	v := &Violation{Problem: fsmlog.Upgrades, Key: m.key().String(), Headline: headlineOf(all), Steps: p.steps(m),
-		Advice: m.advice(), Log: p.savedLog(m), IsUpgradeDifference: m.isDifference}
-	v.IsCrash = m.call != nil && !m.call.HasReturned()
+		Advice: m.advice(), Log: p.savedLog(m), IsUpgradeDifference: m.isUpgradeDifference}
+	v.IsCrash = m.failedCall != nil && !m.failedCall.HasReturned()
 	if m.rule.stage == inRollback {
 		v.Problem = fsmlog.Rollbacks
 	}
@@ -23,8 +26,8 @@ func (p *pair) describe(all []*mismatch) *Violation {
 	// Each field gets a line before any gets its second.
 	var subjects, further []string
 	for _, one := range all {
-		v.Findings = ordered.Add(v.Findings, offered(one.name(), &p.old.survey, one.difference))
-		v.areas = ordered.Add(v.areas, one.cause, cmp.Or(one.alias, one.cause))
+		v.Findings = ordered.Add(v.Findings, markIfHidesDatabase(one.acceptName(), &p.old.survey, one.difference))
+		v.causes = ordered.Add(v.causes, one.cause, cmp.Or(one.alias, one.cause))
 		if !slices.Contains(subjects, one.subject) {
 			subjects = append(subjects, one.subject)
 			v.Differences = append(v.Differences, one.lines...)
@@ -38,23 +41,24 @@ func (p *pair) describe(all []*mismatch) *Violation {
 	return v
 }
 
+// advice returns the sentences that tell the user how to fix m, or which flag makes it a violation.
 func (m *mismatch) advice() []string {
 	advice := []string{m.rule.advice}
 	if m.unsetField != "" {
 		advice = []string{metadata.UnsetAdvice(m.unsetField)}
 	} else if m.isUnusual {
 		advice = []string{unusualAdvice}
-	} else if m.hint != "" && !m.exchange.has(dataIsLost) {
+	} else if m.hint != "" && !m.trial.has(dataIsLost) {
 		advice = append(advice, m.hint)
 	}
-	if x := m.exchange; x.start != nil && x.start.snapshot != nil && (x.start.skipsRestore || x.new.skipsRestore()) {
+	if x := m.trial; x.start != nil && x.start.snapshot != nil && (x.start.skipsRestore || x.new.skipsRestore()) {
 		advice = append(advice, lineAdvice(x.new.program.SkipsRestoreOnStart, setsSkipOption, x.start.isDoubtful)...)
 	}
-	advice = append(advice, m.exchange.denials.advice(m.call)...)
+	advice = append(advice, m.trial.denials.advice(m.failedCall)...)
 
 	switch {
 	case m.isViolation():
-	case m.isDifference:
+	case m.isUpgradeDifference:
 		advice = append(advice, "--fail-on upgrade-differences makes this a violation.")
 	case m.rule.stage == inRollback && !m.difference.Provisional && m.unsetField == "":
 		advice = append(advice, "--fail-on rollback makes this a violation.")
@@ -63,33 +67,35 @@ func (m *mismatch) advice() []string {
 }
 
 // savedLog returns the log that repeats m.
-func (p *pair) savedLog(m *mismatch) fsmlog.Log {
+func (p *versionPair) savedLog(m *mismatch) fsmlog.Log {
 	log := fsmlog.FromScript(m.script, p.old.job.clock)
 	log.Name = p.old.job.name
 	log.Places = &fsmlog.Places{Snapshot: m.script.Cut, Persist: m.script.Cut}
-	if start := m.exchange.start; start != nil {
+	if start := m.trial.start; start != nil {
 		log.Places.Lagging = m.script.Lag
 		log.Fault = start.kill
 	}
 
-	// A replay must find it unusual too, or its directive would not match there.
+	// A replay takes all entries for valid, unless they are marked as generated. It must find m unusual too, or the
+	// directive for an unusual entry would not match there.
 	for i, e := range m.script.Entries {
-		isUnusual := p.inputs.IsGenerated(e) || !e.IsConfiguration() && !p.search.isValid(e)
+		isUnusual := p.inputs.IsGenerated(e) || (!e.IsConfiguration() && !p.search.isValid(e))
 		log.Entries[i].IsGenerated = m.isUnusual && isUnusual
 	}
 	return log
 }
 
-// isGenerated reports whether no test has the entry at a position. Only the old version's count before the upgrade.
-func (p *pair) isGenerated(s script, at int) bool {
+// isGenerated reports whether no test has the entry at a position. Before the upgrade, only the old version's tests
+// count.
+func (p *versionPair) isGenerated(s script, at int) bool {
 	e := s.Entries[at]
 	return p.inputs.IsGenerated(e) && (at < s.Cut || p.search.newer.inputs.IsGenerated(e))
 }
 
 func headlineOf(all []*mismatch) string {
 	m := all[0]
-	if m.failure != "" {
-		return m.rule.headline + ": " + m.failure
+	if m.failureText != "" {
+		return m.rule.headline + ": " + m.failureText
 	}
 
 	var subjects []string
@@ -100,8 +106,8 @@ func headlineOf(all []*mismatch) string {
 	return m.rule.headline + ", in " + firstOf(subjects, shown, ", ")
 }
 
-// steps tells the script of a mismatch.
-func (p *pair) steps(m *mismatch) []session.Step {
+// steps returns the story of a mismatch: its entries, with the upgrade in its place.
+func (p *versionPair) steps(m *mismatch) []session.Step {
 	s := m.script
 	story := session.Story{Log: s.Entries, Command: func(at int) string {
 		if at < s.Cut {
@@ -109,13 +115,13 @@ func (p *pair) steps(m *mismatch) []session.Step {
 		}
 		return p.new.commandText(s.Entries[at], nil)
 	}}
-	if start := m.exchange.start; start != nil {
+	if start := m.trial.start; start != nil {
 		start.print(&story, s)
 		return story.Steps
 	}
 
 	story.Print(s.Apply(0, s.Cut)...)
-	if m.rule.stage == inOldLog || m.exchange.hasOnlyLog {
+	if m.rule.stage == inOldLog || m.trial.hasOnlyLog {
 		story.Add("the new version replays these entries of the old one")
 	} else {
 		story.Add("Snapshot() in the old version, and Restore(…) in the new one")
