@@ -8,15 +8,17 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// Constants are the values in a canister's module.
+// Constants is the fuzzer's dictionary for one canister: the values in its module, which arguments are likely to need.
 type Constants struct {
-	// Integers are the constants in its code, and Words the short strings in its data segments.
+	// Integers are the constants in the module's code.
 	Integers []int64
-	Words    [][]byte
-	// SourceIntegers and SourceStrings are the constants in the source of a built Go package. They are preferred.
+	// Words are the short strings in the module's data segments.
+	Words [][]byte
+	// SourceIntegers are the integers in the source of a Go package. They are preferred to Integers.
 	SourceIntegers []int64
-	SourceStrings  []string
-	// Hints is nil unless the module is a Go package.
+	// SourceStrings are the strings in the source of a Go package. They are preferred to Words.
+	SourceStrings []string
+	// Hints has the constants that belong to each type. It is nil unless the module is a Go package.
 	Hints *hints.Hints
 }
 
@@ -24,12 +26,13 @@ type Constants struct {
 func (v *Generator) SetConstants(canister string, c Constants) { v.constants[canister] = c }
 
 const (
+	// maxLearned limits the arguments that Learn keeps. The oldest is dropped first.
 	maxLearned = 256
-	// ownPercent is the share of a Go package's own constants among those that are taken from its module.
-	ownPercent = 85
+	// sourcePercent is the percentage of a Go package's dictionary values that come from its source and not its binary.
+	sourcePercent = 85
 )
 
-// Learn adds an encoded argument to those from which values are taken in any sequence, such as one that has reached
+// Learn keeps an encoded argument as a source of values for all later sequences, such as an argument that has reached
 // new code.
 func (v *Generator) Learn(message []byte) {
 	if len(message) > value.MaxMessageBytes || slices.ContainsFunc(v.learned,

@@ -4,7 +4,7 @@
 //	Signature ─▶ Generator.Argument ─▶ for each value, a source from the current mix (generator.go)
 //	                                     small, round, boundary, fresh (scalar.go, times.go, gotext.go)
 //	                                     earlier: Environment.Messages, and learned arguments; whole structs (record.go)
-//	                                     module: Constants (constants.go), and a Go package's hints (hint.go)
+//	                                     module: the dictionary (constants.go), and a Go package's hints (hint.go)
 //
 // # Invariants
 //

@@ -13,17 +13,17 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// source is a way to generate a value for an argument.
-type source uint8
+// valueSource is a way to generate a value for an argument. Each sequence has a mix: a weight for each source.
+type valueSource uint8
 
 const (
-	fromSmall    source = iota // one of a few small values, so that different calls use the same key
-	fromEarlier                // a value from an earlier argument or reply
-	fromRound                  // a typical amount: a round number, or any number up to a few thousand
-	fromBoundary               // the boundary values of types
-	fromModule                 // constants of the module, and the time
-	fromFresh                  // a random value that is unlikely to have been used before
-	sources
+	fromSmall    valueSource = iota // one of a few small values, so that different calls use the same key
+	fromEarlier                     // a value from an earlier argument or reply
+	fromRound                       // a typical amount: a round number, or any number up to a few thousand
+	fromBoundary                    // the boundary values of types
+	fromModule                      // constants of the module, and the time
+	fromFresh                       // a random value that is unlikely to have been used before
+	valueSources
 )
 
 // Environment is what a Generator knows about the application and its current state.
@@ -40,7 +40,7 @@ type Environment struct {
 	AnyCanister func() []byte
 }
 
-// Generator generates arguments. One goroutine uses it.
+// Generator generates random arguments for methods, in Candid. One goroutine uses it.
 type Generator struct {
 	*rand.Rand
 	env Environment
@@ -49,15 +49,17 @@ type Generator struct {
 	// learned holds encoded arguments to take values from (see Learn).
 	learned [][]byte
 	// weights holds the relative probability of each source of values in the current sequence.
-	weights [sources]int
+	weights [valueSources]int
 	// Callers are the principals that call in the current sequence.
 	Callers [][]byte
-	// Canister is the canister for which an argument is being generated. room is how many more values that argument may
-	// contain.
+	// Canister is the canister for which an argument is being generated.
 	Canister string
-	Room     int
-	parts    []candid.Part
-	sizes    value.Sizes
+	// Room is how many more values that argument may contain.
+	Room int
+	// parts is a buffer for Earlier.
+	parts []candid.Part
+	// sizes caches the size of each type's smallest value.
+	sizes value.Sizes
 }
 
 // New returns a Generator that takes all its random numbers from random.
@@ -65,31 +67,33 @@ func New(random *rand.Rand, env Environment) *Generator {
 	return &Generator{Rand: random, env: env, constants: map[string]Constants{}}
 }
 
-// NewMix chooses how often the following arguments take a value from each source.
+// NewMix chooses how often the following arguments take a value from each source. Each candidate lists its weights in
+// the order of the valueSource constants.
 func (v *Generator) NewMix() {
-	v.weights = Pick(v, [][sources]int{{60, 40}, {50, 30, 20}, {35, 30, 15, 8, 8, 4}, {35, 30, 15, 8, 8, 4},
+	v.weights = Pick(v, [][valueSources]int{{60, 40}, {50, 30, 20}, {35, 30, 15, 8, 8, 4}, {35, 30, 15, 8, 8, 4},
 		{15, 25, 50, 0, 10}, {20, 25, 5, 45, 5}, {10, 30, 5, 5, 40, 10}})
 }
 
 // NewGrowthMix is like NewMix, but favors the values that make a state grow: new keys and large amounts.
 func (v *Generator) NewGrowthMix() {
-	v.weights = Pick(v, [][sources]int{{10, 5, 5, 0, 0, 80}, {10, 5, 5, 0, 0, 80}, {30, 10, 40, 20}, {60, 40}})
+	v.weights = Pick(v, [][valueSources]int{{10, 5, 5, 0, 0, 80}, {10, 5, 5, 0, 0, 80}, {30, 10, 40, 20}, {60, 40}})
 }
 
 // Fits reports whether the smallest value of type t fits into an argument.
 func (v *Generator) Fits(t *candid.Type) bool { return v.sizes.Of(t) < MaxValues }
 
 const (
-	// Once an argument has MaxValues values, the rest are the smallest of their types. Options and vectors are
-	// empty from the nesting MaxDepth on, and variants have their smallest case from variantDepth on.
-	MaxValues    = 2000
-	MaxDepth     = 5
+	// MaxValues is the number of values in an argument after which the rest are the smallest of their types.
+	MaxValues = 2000
+	// MaxDepth is the nesting from which options and vectors are empty.
+	MaxDepth = 5
+	// variantDepth is the nesting from which variants have their smallest case.
 	variantDepth = 8
 	// MaxBytes is the longest argument that a cluster accepts by default.
 	MaxBytes = 2 << 20
 )
 
-// Argument returns an argument for a method.
+// Argument returns an argument for a method: one of its prescribed arguments or samples, or a generated one.
 func (v *Generator) Argument(m *value.Signature) []byte {
 	if len(m.Args) > 0 {
 		return Pick(v, m.Args)
@@ -97,21 +101,24 @@ func (v *Generator) Argument(m *value.Signature) []byte {
 	if len(m.Samples) > 0 && v.WithProbability(50) {
 		return Pick(v, m.Samples)
 	}
+
 	v.Canister, v.Room = m.Canister, MaxValues
 	if !m.Described {
-		return v.untyped()
+		return v.untypedArgument()
 	}
-	out := v.typed(m)
-	// Decoders limit the number of values for each byte, which a long vector of nulls or empty records exceeds.
+
+	out := v.typedArgument(m)
+	// Decoders limit the number of values for each byte, which a long vector of nulls or empty records exceeds. Without
+	// room, the second try gives the smallest argument.
 	if v.Room < MaxValues/2 && !value.Decodes(out) || len(out) > MaxBytes {
 		v.Room = 0
-		return v.typed(m)
+		return v.typedArgument(m)
 	}
 	return out
 }
 
-// typed returns an argument of the types that the interface declares for m.
-func (v *Generator) typed(m *value.Signature) []byte {
+// typedArgument returns an argument of the types that the interface declares for m.
+func (v *Generator) typedArgument(m *value.Signature) []byte {
 	out := append(make([]byte, 0, len(m.Header)+16), m.Header...)
 	for _, t := range m.Types {
 		out = v.AppendValue(out, t, 0)
@@ -122,8 +129,8 @@ func (v *Generator) typed(m *value.Signature) []byte {
 var guessedTypes = []*candid.Type{{Kind: candid.Nat}, {Kind: candid.Nat64}, {Kind: candid.Nat32}, {Kind: candid.Text},
 	{Kind: candid.Principal}}
 
-// untyped returns an argument for a method without an interface: Candid of a guessed type, integers, or a text.
-func (v *Generator) untyped() (out []byte) {
+// untypedArgument returns an argument for a method without an interface: Candid of a guessed type, integers, or a text.
+func (v *Generator) untypedArgument() (out []byte) {
 	switch v.IntN(8) {
 	case 0:
 		return []byte{}
@@ -149,7 +156,8 @@ func (v *Generator) untyped() (out []byte) {
 	return out
 }
 
-// AppendValue generates a value of type t, and appends its Candid encoding to out. t must have a value (see NoValue).
+// AppendValue generates a value of type t, and appends its Candid encoding to out. depth is the value's nesting. t must
+// have a finite value (see value.NoValue).
 func (v *Generator) AppendValue(out []byte, t *candid.Type, depth int) []byte {
 	t = t.Resolved()
 	v.Room--
@@ -169,6 +177,7 @@ func (v *Generator) AppendValue(out []byte, t *candid.Type, depth int) []byte {
 	case value.Time:
 		return value.AppendTime(out, v.Time())
 	}
+
 	switch t.Kind {
 	case candid.Bool:
 		return append(out, byte(v.IntN(2)))
@@ -184,7 +193,7 @@ func (v *Generator) AppendValue(out []byte, t *candid.Type, depth int) []byte {
 		out = value.AppendContents(append(out, 1), value.Principal, v.env.AnyCanister())
 		return value.AppendContents(out, value.Text, []byte(name))
 	}
-	return v.composite(out, t, depth)
+	return v.appendComposite(out, t, depth)
 }
 
 // textOrBlob generates the contents of a value of type t, whose class is c.
@@ -200,7 +209,9 @@ func (v *Generator) textOrBlob(t *candid.Type, c value.Class) (b []byte) {
 	return v.Fitted(t, b)
 }
 
-func (v *Generator) composite(out []byte, t *candid.Type, depth int) []byte {
+// appendComposite appends an option, a vector, a record or a variant. For other kinds, such as null, it appends
+// nothing.
+func (v *Generator) appendComposite(out []byte, t *candid.Type, depth int) []byte {
 	full := depth >= MaxDepth || v.Room <= 0
 	switch t.Kind {
 	case candid.Opt:
@@ -240,10 +251,11 @@ func (v *Generator) composite(out []byte, t *candid.Type, depth int) []byte {
 	return out
 }
 
+// nilListPercent is the percentage of optional slices and maps that are nil.
 const nilListPercent = 15
 
 // IsNilableList reports whether t is an optional vector of a Go package, as a slice or a map in a command is. The
-// option only tells nil from empty, so it is seldom null, and is no level of nesting.
+// option only tells nil from empty, so it is seldom null, and does not count as a level of nesting.
 func (v *Generator) IsNilableList(t *candid.Type) bool {
 	return v.IsGoPackage() && t.Kind == candid.Opt && t.Elem.Resolved().Kind == candid.Vec
 }
@@ -263,11 +275,12 @@ func (v *Generator) nullPercent(depth int) int {
 	return 50
 }
 
-func (v *Generator) source() source { return source(max(0, v.Weighted(v.weights[:]))) }
+// pickSource returns a random source, by the weights of the current mix.
+func (v *Generator) pickSource() valueSource { return valueSource(max(0, v.Weighted(v.weights[:]))) }
 
 // length returns a random length for a generated vector.
 func (v *Generator) length() int {
-	if v.source() == fromBoundary && v.WithProbability(25) {
+	if v.pickSource() == fromBoundary && v.WithProbability(25) {
 		return v.LogUniform(4, 1100)
 	}
 	return v.IntN(4)
@@ -280,16 +293,21 @@ func (v *Generator) Mutated(m *value.Signature, arg []byte) []byte {
 	if err != nil || len(parts) == 0 || len(m.Args) > 0 {
 		return v.Argument(m)
 	}
+
 	v.Canister, v.Room = m.Canister, MaxValues
 	i := v.IntN(len(parts))
+	// A time is replaced as a whole.
 	if value.IsInTime(parts, i) {
 		i = parts[i].Parent
 	}
+
+	// The types in a message lack the hints and examples that the interface's types have.
 	p := parts[i]
 	t := declaredType(parts, i, m.Types)
 	if t != nil && bytes.HasPrefix(arg, m.Header) && (v.IsGoPackage() || hasExamples(t, map[*candid.Type]bool{})) {
 		p.Type = t
 	}
+
 	if v.sizes.Of(p.Type) < value.NoValue {
 		// The result may exceed a decoder's limits on nesting or on the number of values.
 		changed := slices.Concat(arg[:p.Start], v.AppendValue(nil, p.Type, 1), arg[p.End:])

@@ -19,7 +19,7 @@ func newTestGenerator(earlier []byte) *Generator {
 		Now:         func() int64 { return 0 },
 		AnyCanister: func() []byte { return []byte{5} },
 	})
-	v.weights = [sources]int{1, 1, 1, 1, 1, 1}
+	v.weights = [valueSources]int{1, 1, 1, 1, 1, 1}
 	return v
 }
 
@@ -37,7 +37,7 @@ func TestLongVectorsAreValid(t *testing.T) {
 		}
 		m := &value.Signature{Described: true, Types: d.Init, Header: candid.Header(d.Init)}
 		v := newTestGenerator(nil)
-		v.weights = [sources]int{fromSmall: 1, fromBoundary: 1}
+		v.weights = [valueSources]int{fromSmall: 1, fromBoundary: 1}
 		for range 100 {
 			generated := v.Argument(m)
 			for _, arg := range [][]byte{generated, v.Mutated(m, generated)} {
@@ -57,7 +57,7 @@ func TestArgumentsFitACluster(t *testing.T) {
 	}
 	m := &value.Signature{Described: true, Types: d.Init, Header: candid.Header(d.Init)}
 	v := newTestGenerator(nil)
-	v.weights = [sources]int{fromBoundary: 1}
+	v.weights = [valueSources]int{fromBoundary: 1}
 
 	for range 100 {
 		generated := v.Argument(m)

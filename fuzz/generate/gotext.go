@@ -9,9 +9,13 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
+// A Go type with UnmarshalText, such as a UUID or an IP address, refuses nearly every random text. The interface has
+// valid examples for such a type, and this file generates texts from them.
+
 // digitRun matches the parts of a text that vary among values of one format, such as the groups of a UUID.
 var digitRun = regexp.MustCompile(`[0-9a-f]{4,}|[0-9]+`)
 
+// textShape returns text with each run of digits replaced by "0". For example, "order-17" and "order-4" have one shape.
 func textShape(text string) string { return digitRun.ReplaceAllString(text, "0") }
 
 // parsedText generates a text for a Go type with UnmarshalText. Most resemble the type's examples; the rest test its
@@ -20,8 +24,9 @@ func (v *Generator) parsedText(examples []string) []byte {
 	if v.WithProbability(10) {
 		return v.bytes(value.Text)
 	}
+
 	example := Pick(v, examples)
-	switch source := v.source(); {
+	switch source := v.pickSource(); {
 	case source == fromEarlier:
 		if text := v.earlierLike(examples); text != nil {
 			return text
@@ -54,8 +59,9 @@ func (v *Generator) earlierLike(examples []string) []byte {
 	return nil
 }
 
-// declaredType returns the type that the interface declares for parts[i], given the types of the arguments. Only that
-// type has examples. It returns nil below a variant, or if the message has other types.
+// declaredType returns the type that the interface declares for parts[i], given the types of the arguments. Unlike the
+// type in the message, the declared type has examples. It returns nil below a variant, or if the message has other
+// types.
 func declaredType(parts []candid.Part, i int, arguments []*candid.Type) *candid.Type {
 	parent, position := parts[i].Parent, 0
 	for _, p := range parts[parent+1 : i] {
@@ -63,6 +69,7 @@ func declaredType(parts []candid.Part, i int, arguments []*candid.Type) *candid.
 			position++
 		}
 	}
+
 	var t *candid.Type
 	if parent < 0 {
 		if position < len(arguments) {

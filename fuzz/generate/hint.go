@@ -8,9 +8,14 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// The percentages of values that are constants of their Go type, and constants with which the code compares them.
+// A hint is what the build has learned from a Go package's source about one type in its interface: the constants that
+// are declared with the type, the constants with which the code compares it, and the length of an array. This file uses
+// hints as a dictionary for each type.
+
 const (
+	// declaredPercent is the percentage of an enum's values that are one of its declared constants.
 	declaredPercent = 85
+	// comparedPercent is the percentage of other values that are a constant with which the code compares them.
 	comparedPercent = 25
 )
 
@@ -28,7 +33,7 @@ func (v *Generator) HintOf(t *candid.Type) *hints.Hint {
 }
 
 // Hinted returns an encoded constant that the source suggests for type t. It returns nil if there is none, and
-// sometimes if there is.
+// sometimes at random, so that other values are tried too.
 func (v *Generator) Hinted(t *candid.Type) []byte {
 	hint := v.HintOf(t)
 	count := func(c hints.Constants) int { return len(c.Integers) + len(c.Strings) }
@@ -51,7 +56,7 @@ func (v *Generator) Hinted(t *candid.Type) []byte {
 	return nil
 }
 
-// Fitted returns the contents of a blob of type t, with the length of its Go array if it is one.
+// Fitted returns contents, cut or padded with zeros to the length of t if t is a Go array of bytes.
 func (v *Generator) Fitted(t *candid.Type, contents []byte) []byte {
 	n := v.HintOf(t).Length
 	if n == 0 || n > value.MaxMessageBytes {

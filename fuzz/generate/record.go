@@ -7,14 +7,19 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// Two calls hardly ever agree by chance in a key of several texts, such as a site, a hall and a bay. So a struct with
-// at least keyTexts texts is a variation of an earlier one, in up to variedPercent of the cases.
-const keyTexts, variedPercent = 4, 50
+// Two calls hardly ever agree by chance in a key of several texts, such as a site, a hall and a bay. So a struct that
+// may hold such a key is often a mutation of an earlier struct.
+const (
+	// keyTexts is the number of text fields from which a struct may hold a key.
+	keyTexts = 4
+	// variedPercent is the highest percentage of such structs that are mutations.
+	variedPercent = 50
+)
 
-// Varied returns the encoding of a record of the type t that differs from the latest one in at most one field. It
-// returns nil for other types, and often for a record.
+// Varied returns the encoding of a record of type t that differs in at most one field from the latest such record in
+// the sequence. It returns nil if t cannot hold a key, if there is no earlier record, and often at random.
 func (v *Generator) Varied(t *candid.Type) (out []byte) {
-	// A mix that makes the state grow needs new keys.
+	// A mix that seldom reuses values, such as a mix that makes the state grow, needs new keys.
 	percent := min(2*v.weights[fromEarlier], variedPercent)
 	if !v.IsGoPackage() || !mayHoldKey(t) || !v.WithProbability(percent) {
 		return nil
@@ -43,7 +48,7 @@ func (v *Generator) Varied(t *candid.Type) (out []byte) {
 	return nil
 }
 
-// mayHoldKey reports whether t is a record with enough texts, and without fields that have parts.
+// mayHoldKey reports whether t is a record with at least keyTexts texts, and only scalar fields.
 func mayHoldKey(t *candid.Type) bool {
 	texts := 0
 	for _, f := range t.Fields {

@@ -22,7 +22,7 @@ func countArguments(t *testing.T, params, earlier, wanted string) (n int) {
 	}
 
 	v := newTestGenerator(message)
-	v.weights = [sources]int{fromSmall: 60, fromEarlier: 40}
+	v.weights = [valueSources]int{fromSmall: 60, fromEarlier: 40}
 	v.SetConstants("", Constants{Hints: new(hints.Hints)})
 	for range 200 {
 		arg := v.Argument(&value.Signature{Described: true, Types: d.Init, Header: candid.Header(d.Init)})

@@ -13,6 +13,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
+// This file generates integers, floats, texts, blobs and principals. For each value it first picks a source, such as
+// small values, earlier values or the module's constants (see valueSource).
+
 // Earlier picks a value of class c from an earlier argument or reply or from v.learned, and returns it in Candid's
 // encoding, with its kind. It returns nil if it finds none.
 func (v *Generator) Earlier(c value.Class) ([]byte, candid.Kind) {
@@ -51,9 +54,10 @@ func rawValue(c value.Class, message []byte) ([]byte, candid.Kind) {
 	return nil, 0
 }
 
+// Integer generates an integer for a value of kind k. The result may be outside the range of k.
 func (v *Generator) Integer(k candid.Kind) *big.Int {
 	n := new(big.Int)
-	switch v.source() {
+	switch v.pickSource() {
 	case fromEarlier:
 		if encoded, kind := v.Earlier(value.Integer); encoded != nil {
 			return v.Near(candid.Integer(kind, encoded), 15)
@@ -72,6 +76,7 @@ func (v *Generator) Integer(k candid.Kind) *big.Int {
 	case fromFresh:
 		n.SetUint64(v.Uint64() >> Pick(v, []int{0, 32, 44, 44}))
 	}
+
 	if k.Signed() && v.WithProbability(20) {
 		n.Neg(n)
 	}
@@ -86,6 +91,7 @@ func (v *Generator) Near(n *big.Int, percent int) *big.Int {
 	return n
 }
 
+// boundary returns an integer at or near a power of two at which a type overflows. It prefers the limits of k itself.
 func (v *Generator) boundary(k candid.Kind) *big.Int {
 	bits := Pick(v, boundaries[:])
 	if own := uint(k.Bits()); own > 0 && (bits > own || v.WithProbability(60)) {
@@ -102,18 +108,22 @@ func (v *Generator) boundary(k candid.Kind) *big.Int {
 // constant returns an integer for an argument of kind k. It is either a constant from the canister's module, possibly
 // shifted or off by one, or a timestamp near the simulated time.
 func (v *Generator) constant(k candid.Kind) *big.Int {
-	if own := v.constants[v.Canister].SourceIntegers; len(own) > 0 && v.WithProbability(ownPercent) {
+	if own := v.constants[v.Canister].SourceIntegers; len(own) > 0 && v.WithProbability(sourcePercent) {
 		return v.Near(big.NewInt(Pick(v, own)), 20)
 	}
+
 	constants := v.constants[v.Canister].Integers
 	if wide := k.Bits() == 0 || k.Bits() == 64; len(constants) == 0 || wide && v.WithProbability(30) {
 		t := v.env.Now() + int64(v.IntN(3)-1)*int64(Pick(v, value.Waits[:]))
 		return big.NewInt(t / Pick(v, []int64{1, 1, 1, 1e6, 1e9}))
 	}
+
+	// A 32-bit constant is stored with its sign extended.
 	c := Pick(v, constants)
 	if int64(int32(c)) == c && !k.Signed() {
 		c = int64(uint32(c))
 	}
+
 	// Sometimes shift the constant right, since Motoko stores integers shifted left with a tag in the low bits.
 	shift := Pick(v, []uint{0, 0, 0, 1, 2, 32})
 	if k.Signed() {
@@ -123,7 +133,7 @@ func (v *Generator) constant(k candid.Kind) *big.Int {
 }
 
 func (v *Generator) float() float64 {
-	if v.source() == fromBoundary {
+	if v.pickSource() == fromBoundary {
 		return Pick(v, []float64{math.NaN(), math.Inf(1), math.Inf(-1), -1, 0.1, 1e-300, 1e300, 1 << 53})
 	}
 	n, _ := new(big.Float).SetInt(v.Integer(candid.Int32)).Float64()
@@ -138,7 +148,7 @@ var (
 
 // bytes generates the contents of a text or a blob.
 func (v *Generator) bytes(c value.Class) []byte {
-	switch v.source() {
+	switch v.pickSource() {
 	case fromEarlier:
 		if encoded, _ := v.Earlier(c); encoded != nil {
 			return v.similar(value.Contents(c, encoded))
@@ -158,7 +168,7 @@ func (v *Generator) bytes(c value.Class) []byte {
 		}
 		return slices.Repeat([]byte{'a'}, 1<<v.LogUniform(3, 16)+v.IntN(3)-1)
 	case fromModule:
-		if own := v.constants[v.Canister].SourceStrings; len(own) > 0 && v.WithProbability(ownPercent) {
+		if own := v.constants[v.Canister].SourceStrings; len(own) > 0 && v.WithProbability(sourcePercent) {
 			return []byte(Pick(v, own))
 		}
 		if words := v.constants[v.Canister].Words; len(words) > 0 {
@@ -192,8 +202,9 @@ func (v *Generator) similar(b []byte) []byte {
 	return b
 }
 
+// Principal generates the bytes of a principal: mostly a user, and sometimes a canister or a stranger.
 func (v *Generator) Principal() []byte {
-	switch v.source() {
+	switch v.pickSource() {
 	case fromEarlier:
 		if encoded, _ := v.Earlier(value.Principal); encoded != nil {
 			return value.Contents(value.Principal, encoded)
@@ -205,6 +216,7 @@ func (v *Generator) Principal() []byte {
 	case fromFresh:
 		return append(binary.LittleEndian.AppendUint64(nil, v.Uint64()), 2)
 	}
+
 	// Prefer a principal that also makes calls, so that the receiver of a transfer, say, acts on it later.
 	if len(v.Callers) > 0 && v.WithProbability(60) {
 		return Pick(v, v.Callers)

@@ -8,6 +8,7 @@ import (
 )
 
 var (
+	// oddDurations are the edge cases of time.Duration.
 	oddDurations = []time.Duration{0, 0, 1, -1, -time.Second, 365 * value.Day, math.MaxInt64, math.MinInt64}
 	// oddTimes are the zero time, the epoch, the first second beyond UnixNano and the last one of RFC 3339.
 	oddTimes = []time.Time{{}, time.Unix(0, 0), time.Unix(math.MaxInt64/1_000_000_000+1, 0),
@@ -16,7 +17,7 @@ var (
 
 // duration generates a time.Duration, mostly between a millisecond and a day.
 func (v *Generator) duration() time.Duration {
-	switch v.source() {
+	switch v.pickSource() {
 	case fromEarlier:
 		if encoded, _ := v.Earlier(value.Duration); encoded != nil {
 			return value.DecodeDuration(encoded)
@@ -42,7 +43,7 @@ func (v *Generator) Time() time.Time { return v.time(time.Unix(0, v.env.Now())) 
 
 // time generates a time.Time, mostly within a day of now.
 func (v *Generator) time(now time.Time) time.Time {
-	switch v.source() {
+	switch v.pickSource() {
 	case fromEarlier:
 		if encoded, _ := v.Earlier(value.Time); encoded != nil {
 			return value.DecodeTime(encoded)
