@@ -12,41 +12,48 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// builder makes one argument, and keeps its decisions until their result is known.
+// builder generates one argument, and keeps its decisions until the call's result is known. For each position (place)
+// in the argument it decides between a literal, which is a new value, and a fact, which is a value of an earlier
+// successful call, such as an ID.
 type builder struct {
 	*Generator
 	method    *method
 	decisions []decision
-	// climbs is set if the argument varies the method's summit.
-	climbs bool
-	// isSparse is set if it leaves half of its texts and lists empty instead.
+	// mutatesBest is set if the argument is a mutation of the method's best call (see climb.go).
+	mutatesBest bool
+	// isSparse is set if the argument leaves half of its texts and lists empty. It excludes mutatesBest.
 	isSparse bool
 
-	memory
+	valuePool
 	// taken has the hashes of the objects that the argument names so far.
 	taken []uint64
-	// related has those of the values that a call had together with one of them.
+	// related has the hashes of the values that an earlier call had together with one of the objects in taken.
 	related []uint64
-	// promise is the least of their results of promiseOf.
-	promise float64
-	// refused has the failures of the current sequence.
+	// viability estimates, from minViability to 1, how usable the least usable object in the argument is.
+	viability float64
+	// refused has the objects of the failed calls in the current sequence.
 	refused []refusal
 	// lastTime is the latest time in the argument so far. Two times are mostly the ends of an interval.
 	lastTime time.Time
 
-	scratch []offer
+	// scratch is a buffer for candidatesFor.
+	scratch []candidate
+	// counted is a buffer for learnLinks.
 	counted []*place
 }
 
 // decision is the value at one place of an argument.
 type decision struct {
 	place *place
-	// choice is the index in place.choices, unless the value is a fact of the place from.
-	choice   int
-	from     *place
+	// choice is the index in place.choices of the way in which a literal was made. It is unused for a fact.
+	choice int
+	// from is the place of the fact that was reused, or nil for a literal.
+	from *place
+	// relation is how the fact was to relate to the argument's other objects.
 	relation relation
-	encoded  []byte
-	hash     uint64
+	// encoded is the value in Candid. It is nil for a decision of builder.choose.
+	encoded []byte
+	hash    uint64
 }
 
 // argument returns an argument of m.
@@ -54,10 +61,12 @@ func (b *builder) argument(m *method) []byte {
 	b.method = m
 	b.decisions = b.decisions[:0]
 	b.taken = b.taken[:0]
-	b.promise = 1
+	b.viability = 1
 	b.isSparse = b.shouldBeSparse(m)
-	b.climbs = !b.isSparse && b.shouldClimb(m)
+	b.mutatesBest = !b.isSparse && b.shouldMutateBest(m)
 	b.lastTime = time.Time{}
+
+	// Prescribed arguments and samples leave nothing to decide.
 	if len(m.Args) > 0 || len(m.Samples) > 0 {
 		return b.values.Argument(m.Signature)
 	}
@@ -67,6 +76,8 @@ func (b *builder) argument(m *method) []byte {
 	for i, t := range m.Types {
 		out = b.appendValue(out, t, m.args.inner[uint32(i)], 0)
 	}
+
+	// An argument with very many values may exceed a decoder's limits.
 	if b.values.Room < generate.MaxValues/2 && !value.Decodes(out) {
 		b.decisions = b.decisions[:0]
 		return b.values.Argument(m.Signature)
@@ -106,6 +117,7 @@ func (b *builder) appendValue(out []byte, t *candid.Type, p *place, depth int) [
 	case len(p.choices) == 0:
 		return b.values.AppendValue(out, t, depth)
 	default:
+		// n is a Boolean, the presence of a pointer, the length of a list, or the case of a variant.
 		n := b.choose(p)
 		if p.hint.Length > 0 {
 			n = p.hint.Length
@@ -124,7 +136,7 @@ func (b *builder) appendValue(out []byte, t *candid.Type, p *place, depth int) [
 // choose decides on a Boolean, a pointer, the length of a list or the case of a variant, and returns it as a number.
 func (b *builder) choose(p *place) int {
 	i := b.weighted(len(p.choices), func(i int) float64 { return b.weightOf(p, i) })
-	if kept := b.kept(p); kept != nil {
+	if kept := b.keptDecision(p); kept != nil {
 		i = kept.choice
 	}
 	if b.isSparse && p.t.Kind == candid.Vec && b.values.WithProbability(50) {
@@ -134,26 +146,30 @@ func (b *builder) choose(p *place) int {
 	return i
 }
 
+// weightOf returns the relative probability of choice i at p in the current style.
 func (b *builder) weightOf(p *place, i int) float64 {
 	c := &p.choices[i]
-	return c.weight(&p.total, literalDoubt) * b.style.factors[c.group]
+	return c.weight(&p.total, literalPriorFloor) * b.style.factors[c.group]
 }
 
-// factWeight is how much more likely facts are than a literal of the same weight, since they stand for many places.
+// factWeight multiplies the weight of the best candidate place, since that weight stands for the facts of all
+// candidates.
 const factWeight = 2
 
 // appendScalar appends a literal or a fact.
 func (b *builder) appendScalar(out []byte, p *place) []byte {
-	offers, most := b.offers(p)
-	if !p.namesObject() {
+	candidates, most := b.candidatesFor(p)
+	if !p.identifiesObject() {
 		most *= b.style.factors[groupFact]
 	}
 
-	// A literal is no issued ID, unless one has worked: the client may choose the IDs.
+	// Where an ID is expected, facts are preferred until a literal has worked. The client may choose the IDs.
 	literalWorked := slices.ContainsFunc(p.choices, func(c choice) bool { return c.successes > 0 })
 	if !literalWorked && b.hasNamedID(p) {
 		most = max(most, 1) * 4
 	}
+
+	// i is a choice of a literal, or len(p.choices) for a fact.
 	i := b.weighted(len(p.choices)+1, func(i int) float64 {
 		if i == len(p.choices) {
 			return factWeight * most
@@ -164,18 +180,19 @@ func (b *builder) appendScalar(out []byte, p *place) []byte {
 		i = p.emptyChoice
 	}
 
+	// A decision that is kept from the best call overrides i.
 	d, start := decision{place: p}, len(out)
-	kept := b.kept(p)
+	kept := b.keptDecision(p)
 	if kept != nil && kept.from == nil {
 		i = kept.choice
-	} else if kept != nil && len(offers) > 0 {
-		i, offers = len(p.choices), offersOnly(offers, kept.from)
+	} else if kept != nil && len(candidates) > 0 {
+		i, candidates = len(p.choices), onlyCandidate(candidates, kept.from)
 	}
 
 	switch {
 	case i == len(p.choices):
 		d.relation = b.pickRelation(p)
-		f := b.pickFact(p, offers, d.relation)
+		f := b.pickFact(p, candidates, d.relation)
 		d.from = f.place
 		out = b.appendFact(out, p, f)
 	case kept != nil && kept.from == nil && b.values.WithProbability(70): // a name may be taken by now, or a time past
@@ -185,15 +202,17 @@ func (b *builder) appendScalar(out []byte, p *place) []byte {
 		d.choice = i
 		out = p.choices[i].generate(b, out)
 	}
+
+	// A literal in place of an issued ID will probably be refused.
 	if d.from == nil && p.hasIssuer && !literalWorked {
-		b.promise = leastPromise
+		b.viability = minViability
 	}
 
 	d.encoded = out[start:]
 	d.hash = value.Hash(p.class, p.t.Kind, d.encoded)
 	b.decisions = append(b.decisions, d)
 
-	if p.namesObject() {
+	if p.identifiesObject() {
 		b.taken = append(b.taken, d.hash)
 	}
 	if p.class == value.Time {
@@ -218,7 +237,7 @@ func (b *builder) appendFact(out []byte, p *place, f *fact) []byte {
 	return append(out, f.encoded...)
 }
 
-// near returns a part of n, or one of its neighbours.
+// near returns a fraction of n, or one of its neighbours.
 func (b *builder) near(n *big.Int) *big.Int {
 	switch b.IntN(5) {
 	case 0:
@@ -231,8 +250,8 @@ func (b *builder) near(n *big.Int) *big.Int {
 	return b.values.Near(n, 100)
 }
 
-// maxWorked limits place.worked.
-const maxWorked = 8
+// maxSuccessfulValues limits place.worked.
+const maxSuccessfulValues = 8
 
 // learn counts a result for the decisions of the latest argument.
 func (b *builder) learn(success bool) {
@@ -252,11 +271,11 @@ func (b *builder) learn(success bool) {
 		b.learnLinks(d, success)
 		switch {
 		case !success || d.from != nil:
-		case slices.ContainsFunc(p.worked, func(old []byte) bool { return bytes.Equal(old, d.encoded) }):
-		case len(p.worked) < maxWorked:
-			p.worked = append(p.worked, d.encoded)
+		case slices.ContainsFunc(p.successfulValues, func(old []byte) bool { return bytes.Equal(old, d.encoded) }):
+		case len(p.successfulValues) < maxSuccessfulValues:
+			p.successfulValues = append(p.successfulValues, d.encoded)
 		default:
-			p.worked[b.IntN(maxWorked)] = d.encoded
+			p.successfulValues[b.IntN(maxSuccessfulValues)] = d.encoded
 		}
 	}
 }

@@ -1,24 +1,27 @@
 package typed
 
 // A request with many validated fields may never succeed by chance, and rates cannot be learned without successes. So
-// while a method seldom succeeds, most of its calls vary the one that has come furthest, in one or two places.
+// while a method seldom succeeds, the generator climbs hills: most calls mutate the method's best call so far in one or
+// two places. The best call is the one that ran the most code, and so probably passed the most checks.
 
-// summit describes the call of a method that has come furthest. Its decisions are in place.kept.
-type summit struct {
-	// depth is the amount of code that it ran, and decisions the number of its decisions.
-	depth, decisions int
-	// age counts the calls since then.
+// bestCall describes the call of a method that has come furthest. Its decisions are in place.bestDecision.
+type bestCall struct {
+	// depth is the number of edges in the user's code that the call ran. A success ranks above all earlier calls.
+	depth int
+	// decisions is the number of the call's decisions.
+	decisions int
+	// age counts the method's calls since the best call.
 	age int
 }
 
-// maxAge is the number of calls after which a summit counts for less. It may have run much code for another reason than
-// passing many checks.
-const maxAge = 40
+// callsPerDecay is the number of calls after which a best call counts for one edge less. It may have run much code for
+// another reason than passing many checks.
+const callsPerDecay = 40
 
-// shouldClimb decides whether the next call of m varies its summit.
-func (b *builder) shouldClimb(m *method) bool {
+// shouldMutateBest decides whether the next call of m is a mutation of its best call.
+func (b *builder) shouldMutateBest(m *method) bool {
 	seldom := m.calls.successes < 10+m.calls.tries/20
-	return seldom && m.summit.decisions > 1 && m.calls.tries > 10 && b.values.WithProbability(60)
+	return seldom && m.best.decisions > 1 && m.calls.tries > 10 && b.values.WithProbability(60)
 }
 
 // shouldBeSparse decides whether the next call of m leaves many fields empty. Most fields of a large request are
@@ -26,23 +29,23 @@ func (b *builder) shouldClimb(m *method) bool {
 func (b *builder) shouldBeSparse(m *method) bool {
 	const large = 6
 	seldom := m.calls.successes < min(m.calls.tries/8, 10)
-	return m.TriesSparse && seldom && m.summit.decisions >= large && b.values.WithProbability(50)
+	return m.TriesSparse && seldom && m.best.decisions >= large && b.values.WithProbability(50)
 }
 
-// kept returns the decision of the summit at p if it is to be repeated, or else nil.
-func (b *builder) kept(p *place) *decision {
+// keptDecision returns the best call's decision at p if the argument is to repeat it, or else nil.
+func (b *builder) keptDecision(p *place) *decision {
 	// Names say more about an ID than depth does: "not found" often runs more code than the next check.
-	if !b.climbs || p.kept == nil || b.IntN(2*b.method.summit.decisions) < 3 || b.hasNamedID(p) {
+	if !b.mutatesBest || p.bestDecision == nil || b.IntN(2*b.method.best.decisions) < 3 || b.hasNamedID(p) {
 		return nil
 	}
-	return p.kept
+	return p.bestDecision
 }
 
-// noteDepth makes the latest call its method's summit, if it has come as far as that.
+// noteDepth makes the latest call its method's best call, if it has succeeded or come at least as far.
 func (b *builder) noteDepth(depth int, success bool) {
-	s := &b.method.summit
+	s := &b.method.best
 	s.age++
-	if !success && depth < s.depth-s.age/maxAge {
+	if !success && depth < s.depth-s.age/callsPerDecay {
 		return
 	}
 
@@ -50,8 +53,8 @@ func (b *builder) noteDepth(depth int, success bool) {
 	if success {
 		depth = max(depth, s.depth) + 1
 	}
-	*s = summit{depth: depth, decisions: len(b.decisions)}
+	*s = bestCall{depth: depth, decisions: len(b.decisions)}
 	for _, d := range b.decisions {
-		d.place.kept = &d
+		d.place.bestDecision = &d
 	}
 }

@@ -10,37 +10,44 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// Generator generates calls, and learns from their results.
+// Generator generates calls of a Go package that are likely to succeed, and learns from their results. Its user calls
+// NewStyle before each sequence, and Next and Learn for each call.
 type Generator struct {
 	*rand.Rand
-	// values generates what has no better source.
+	// values generates the values for which this package has no better source.
 	values   *generate.Generator
 	messages value.Cache
 	now      func() time.Time
-	// durations are those in the source.
+	// durations are the constants in the source that look like periods of time.
 	durations []time.Duration
 
-	// list has the methods in order, and methods by their centers.
-	list       []*method
-	methods    map[int]*method
-	places     []*place
+	// list has the methods in the order in which New got them.
+	list []*method
+	// methods has the same methods by Method.Center.
+	methods map[int]*method
+	// places has every position in an argument or reply that has been seen so far.
+	places []*place
+	// fieldNames has the names of the fields in arguments, by their Candid IDs.
 	fieldNames map[uint32]string
-	namesakes  map[string]*namesakes
+	// nameGroups has the groups of places with one name and type.
+	nameGroups map[string]*nameGroup
 
 	style   style
 	builder builder
-	// done is the set of the updates that had succeeded before the latest call, and counts their numbers by center.
-	done   uint64
-	counts map[int]int
+	// succeededSet has the bits of the updates that had succeeded in the sequence before the latest call.
+	succeededSet uint64
+	// succeededCounts counts the successful calls of each update in the sequence, by center.
+	succeededCounts map[int]int
 	// successes counts the successful calls of all methods.
 	successes float64
-	weights   []float64
+	// weights is a buffer for the weights of the methods in list.
+	weights []float64
 }
 
 // New returns a Generator that takes its random numbers from values. now returns the simulated time.
 func New(values *generate.Generator, methods []Method, now func() time.Time) *Generator {
 	g := &Generator{Rand: values.Rand, values: values, messages: value.Cache{}, now: now, methods: map[int]*method{},
-		fieldNames: map[uint32]string{}, namesakes: map[string]*namesakes{}, counts: map[int]int{}}
+		fieldNames: map[uint32]string{}, nameGroups: map[string]*nameGroup{}, succeededCounts: map[int]int{}}
 	g.builder.Generator = g
 
 	for i, described := range methods {
@@ -53,14 +60,15 @@ func New(values *generate.Generator, methods []Method, now func() time.Time) *Ge
 			g.durations = append(g.durations, durations...)
 		}
 	}
-	g.style = style{factors: styleFactors[0], recent: 1}
+	g.style = style{factors: styleFactors[0], ageFactor: 1}
 	return g
 }
 
 // NewStyle chooses the mix of methods and values for the next sequence.
 func (g *Generator) NewStyle() {
-	g.style = style{factors: generate.Pick(g, styleFactors), recent: generate.Pick(g, []float64{0.2, 0.5, 0.8, 1}),
-		salt: g.Uint64(), sameness: generate.Pick(g, []int{0, 50, 90}), curious: g.values.WithProbability(40)}
+	g.style = style{factors: generate.Pick(g, styleFactors), ageFactor: generate.Pick(g, []float64{0.2, 0.5, 0.8, 1}),
+		salt: g.Uint64(), favoritePercent: generate.Pick(g, []int{0, 50, 90}),
+		ignoresLiveness: g.values.WithProbability(40)}
 
 	g.builder.refused = nil
 
@@ -75,11 +83,11 @@ func (g *Generator) NewStyle() {
 	}
 }
 
-// Next returns the center of a method that is likely to succeed after the calls, with an argument. ok is false if
-// callable reports false for every center.
+// Next returns the center of a method that is likely to succeed after the calls, with an argument. calls has the
+// sequence's successful calls. ok is false if callable reports false for every center.
 func (g *Generator) Next(calls *value.Call, callable func(center int) bool) (center int, arg []byte, ok bool) {
-	g.builder.recall(calls)
-	g.done = g.succeeded(calls)
+	g.builder.loadPool(calls)
+	g.succeededSet = g.succeeded(calls)
 	g.weights = g.weights[:0]
 	for _, m := range g.list {
 		g.weights = append(g.weights, 0)
@@ -95,14 +103,14 @@ func (g *Generator) Next(calls *value.Call, callable func(center int) bool) (cen
 			return 0, nil, false
 		}
 		arg = g.builder.argument(g.list[i])
-		if tries == maxDropped || g.Float64() <= g.builder.promise {
+		if tries == maxDropped || g.Float64() <= g.builder.viability {
 			return g.list[i].Center, g.withNils(g.list[i], arg), true
 		}
 	}
 }
 
-// withNils returns an argument of m, sometimes with nil in the place of its empty lists and maps. Programs get nil from
-// every client that leaves such a field out.
+// withNils returns arg, sometimes with nil in the place of its empty lists and maps. Programs get nil from every client
+// that leaves such a field out.
 func (g *Generator) withNils(m *method, arg []byte) []byte {
 	if len(m.Args) > 0 || m.IsCommand {
 		return arg
@@ -113,7 +121,7 @@ func (g *Generator) withNils(m *method, arg []byte) []byte {
 	return arg
 }
 
-// maxDropped limits the calls that Next generates in vain.
+// maxDropped limits the calls that Next generates and drops before it returns one.
 const maxDropped = 4
 
 // Argument returns an argument for the method with the center, or nil if the Generator lacks that method.
@@ -121,7 +129,7 @@ func (g *Generator) Argument(center int, calls *value.Call) []byte {
 	if g.methods[center] == nil {
 		return nil
 	}
-	g.builder.recall(calls)
+	g.builder.loadPool(calls)
 	return g.builder.argument(g.methods[center])
 }
 
@@ -146,8 +154,11 @@ func (g *Generator) Learn(success bool, depth int) {
 		return
 	}
 
+	// An update that was missing before a success is no prerequisite.
 	g.successes++
-	m.needs &= g.done
+	m.prerequisites &= g.succeededSet
+
+	// An update has changed the state, so the methods that have failed may succeed now.
 	for _, other := range g.list {
 		if !m.Query && g.values.WithProbability(50) {
 			other.failures /= 2

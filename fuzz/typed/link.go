@@ -6,7 +6,11 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// link returns the rate of the calls in which p had a value of the place from.
+// This file chooses which value of an earlier call (a fact) an argument reuses. A link is a data dependency between two
+// positions (places): for example, the argument of Cancel takes the ID in the reply of Order. Each link has a prior
+// weight, guessed from names and types, which the results of calls then adjust.
+
+// link returns the rate of the calls in which p had a value of the place from. At its first use, it sets the prior.
 func (p *place) link(from *place) *rate {
 	if from.number >= len(p.links) {
 		p.links = append(p.links, make([]rate, from.number+1-len(p.links))...)
@@ -14,11 +18,11 @@ func (p *place) link(from *place) *rate {
 
 	r := &p.links[from.number]
 	if r.prior == 0 {
-		r.prior = affinity(p, from)
-		if p.namesakes != nil && slices.Contains(p.namesakes.sources, from) {
-			r.prior = namedAffinity
+		r.prior = linkPrior(p, from)
+		if p.nameGroup != nil && slices.Contains(p.nameGroup.sources, from) {
+			r.prior = sameKindPrior
 		}
-		p.hasIssuer = p.hasIssuer || r.prior == namedAffinity && from.isResult
+		p.hasIssuer = p.hasIssuer || r.prior == sameKindPrior && from.isResult
 	}
 	return r
 }
@@ -28,11 +32,11 @@ func isGeneric(name []string) bool {
 	return len(name) == 0 || len(name) == 1 && (name[0] == "id" || name[0] == "uuid")
 }
 
-// namedAffinity is that of two IDs of the same kind of object.
-const namedAffinity = 4
+// sameKindPrior is the prior of a link between two IDs of the same kind of object. It is the highest prior.
+const sameKindPrior = 4
 
-// affinity guesses from names and types how likely p is to need a value of the place from.
-func affinity(p, from *place) float64 {
+// linkPrior guesses from names and types how likely p is to need a value of the place from.
+func linkPrior(p, from *place) float64 {
 	own, other := p.hint.Type, from.hint.Type
 	if own != "" && other != "" && own != other {
 		return 0.002
@@ -57,12 +61,12 @@ func affinity(p, from *place) float64 {
 	sameKind := own != "" && own == other && !isGeneric(words(own)) || slices.Equal(p.name, from.name) && !isGeneric(p.name)
 	switch {
 	case bothIDs && (shared > 0 || sameKind):
-		return namedAffinity
+		return sameKindPrior
 	case bothIDs:
 		return 0.4
-	case p.namesObject() && from.looksLikeID && from.isResult:
+	case p.identifiesObject() && from.looksLikeID && from.isResult:
 		return 0.6
-	case p.namesObject() && from.namesObject() && from.isResult && shared == 0:
+	case p.identifiesObject() && from.identifiesObject() && from.isResult && shared == 0:
 		return 0.2 // the program may have issued it
 	case p.looksLikeID != from.looksLikeID && shared == 0:
 		return 0.02
@@ -74,23 +78,23 @@ func affinity(p, from *place) float64 {
 	return 0.05
 }
 
-// offer is a place that has values in the current sequence, with its weight for the place that is being decided.
-type offer struct {
+// candidate is a place that has facts in the current sequence, with its weight for the place that is being decided.
+type candidate struct {
 	from   *place
 	weight float64
 }
 
-// offers returns the places whose values fit p, and the greatest of their weights. The result is valid until the next
-// call.
-func (b *builder) offers(p *place) (all []offer, most float64) {
+// candidatesFor returns the places whose facts fit p, and the greatest of their weights. The result is valid until the
+// next call.
+func (b *builder) candidatesFor(p *place) (all []candidate, most float64) {
 	all = b.scratch[:0]
-	for _, from := range b.filled {
+	for _, from := range b.filledPlaces {
 		if from.class == p.class {
-			weight := p.link(from).weight(&p.total, linkDoubt)
-			if p.link(from).successes < 2 && !b.style.curious {
-				weight *= max(from.use.lift(), leastPromise)
+			weight := p.link(from).weight(&p.total, linkPriorFloor)
+			if p.link(from).successes < 2 && !b.style.ignoresLiveness {
+				weight *= max(from.liveness.lift(), minViability)
 			}
-			all = append(all, offer{from, weight})
+			all = append(all, candidate{from, weight})
 			most = max(most, weight)
 		}
 	}
@@ -98,40 +102,42 @@ func (b *builder) offers(p *place) (all []offer, most float64) {
 	return all, most
 }
 
-// offersOnly returns the one offer from a place if there is one, and otherwise all.
-func offersOnly(all []offer, from *place) []offer {
-	if i := slices.IndexFunc(all, func(o offer) bool { return o.from == from }); i >= 0 {
+// onlyCandidate returns just the candidate for the place from, or all candidates if there is no such candidate.
+func onlyCandidate(all []candidate, from *place) []candidate {
+	if i := slices.IndexFunc(all, func(c candidate) bool { return c.from == from }); i >= 0 {
 		return all[i : i+1]
 	}
 	return all
 }
 
-// pickFact returns a value for p from one of the offers.
-func (b *builder) pickFact(p *place, offers []offer, r relation) *fact {
-	f := b.anyFact(offers, r)
-	if !p.namesObject() {
+// pickFact returns a fact for p from one of the candidates. If the fact's object is probably unusable, it picks again,
+// up to three times.
+func (b *builder) pickFact(p *place, candidates []candidate, r relation) *fact {
+	f := b.anyFact(candidates, r)
+	if !p.identifiesObject() {
 		return f
 	}
 
-	promise := b.promiseOf(p, f)
-	for tries := 0; tries < 3 && b.Float64() > promise; tries++ {
-		f = b.anyFact(offers, r)
-		promise = b.promiseOf(p, f)
+	viability := b.viabilityOf(p, f)
+	for tries := 0; tries < 3 && b.Float64() > viability; tries++ {
+		f = b.anyFact(candidates, r)
+		viability = b.viabilityOf(p, f)
 	}
-	b.promise = min(b.promise, promise)
+	b.viability = min(b.viability, viability)
 	return f
 }
 
-// leastPromise is the least result of builder.promiseOf.
-const leastPromise = 0.07
+// minViability is the least result of builder.viabilityOf.
+const minViability = 0.07
 
-// promiseOf returns a number up to 1 that is lower if calls mostly fail with objects that have been where f has, such as
-// an order that was passed to Cancel.
-func (b *builder) promiseOf(p *place, f *fact) float64 {
+// viabilityOf estimates, up to 1, how likely the object f is to be accepted at p. The result is low if f has occurred
+// at a place whose objects are mostly refused, such as an order that was passed to Cancel. Each refusal of f by this
+// method halves it.
+func (b *builder) viabilityOf(p *place, f *fact) float64 {
 	least := 1.0
 	for _, other := range b.facts {
 		if other.hash == f.hash && other.place.class == p.class {
-			least = min(least, b.outlook(p, other.place))
+			least = min(least, b.linkLift(p, other.place))
 		}
 	}
 	for _, r := range b.refused {
@@ -139,19 +145,20 @@ func (b *builder) promiseOf(p *place, f *fact) float64 {
 			least /= 2
 		}
 	}
-	return max(least, leastPromise)
+	return max(least, minViability)
 }
 
-// outlook returns the lift of a link. Until that has succeeded, the other methods' experience counts too.
-func (b *builder) outlook(p, from *place) float64 {
+// linkLift returns the lift of the link between p and from. Until the link has succeeded twice, what other methods have
+// learned about from counts too.
+func (b *builder) linkLift(p, from *place) float64 {
 	link := p.link(from)
-	if link.successes < 2 && !b.style.curious {
-		return min(link.lift(&p.total), from.use.lift())
+	if link.successes < 2 && !b.style.ignoresLiveness {
+		return min(link.lift(&p.total), from.liveness.lift())
 	}
 	return link.lift(&p.total)
 }
 
-// refusal is a failed call of a method with an object.
+// refusal notes that a call of a method has failed with an object in its argument.
 type refusal struct {
 	method *method
 	object uint64 // as fact.hash
@@ -174,8 +181,8 @@ func (b *builder) noteRefusals(success bool) {
 	}
 }
 
-// isSupplied reports whether the sequence has, judging by names, a value for each ID that m cannot do without.
-func (b *builder) isSupplied(m *method) bool {
+// hasRequiredIDs reports whether the sequence has, judging by names, a value for each ID that m cannot do without.
+func (b *builder) hasRequiredIDs(m *method) bool {
 	for _, p := range m.requiredIDs {
 		if !b.hasNamedID(p) {
 			return false
@@ -186,23 +193,25 @@ func (b *builder) isSupplied(m *method) bool {
 
 // hasNamedID reports whether the sequence has an ID that, judging by names, is of the kind that p takes.
 func (b *builder) hasNamedID(p *place) bool {
-	fits := func(from *place) bool { return from.class == p.class && p.link(from).prior == namedAffinity }
-	return slices.ContainsFunc(b.filled, fits)
+	fits := func(from *place) bool { return from.class == p.class && p.link(from).prior == sameKindPrior }
+	return slices.ContainsFunc(b.filledPlaces, fits)
 }
 
-func (b *builder) anyFact(offers []offer, r relation) (chosen *fact) {
-	for _, o := range offers {
-		o.from.bestFitness = 0
+// anyFact picks one of the candidates, and then one of its facts. It prefers facts that are recent and have the
+// relation r.
+func (b *builder) anyFact(candidates []candidate, r relation) (chosen *fact) {
+	for _, c := range candidates {
+		c.from.bestFitness = 0
 	}
 	for _, f := range b.facts {
-		if p := f.place; p.class == offers[0].from.class && p.bestFitness < 1 {
+		if p := f.place; p.class == candidates[0].from.class && p.bestFitness < 1 {
 			p.bestFitness = max(p.bestFitness, b.fitness(f, r))
 		}
 	}
 
-	// There are many poor places, and few good ones.
-	from := offers[b.weighted(len(offers), func(i int) float64 {
-		return offers[i].weight * offers[i].weight * offers[i].from.bestFitness
+	// The weight is squared, since there are many poor places, and few good ones.
+	from := candidates[b.weighted(len(candidates), func(i int) float64 {
+		return candidates[i].weight * candidates[i].weight * candidates[i].from.bestFitness
 	})].from
 
 	sum, recency := 0.0, 1.0
@@ -215,7 +224,7 @@ func (b *builder) anyFact(offers []offer, r relation) (chosen *fact) {
 		if sum += weight; b.Float64()*sum <= weight {
 			chosen = f
 		}
-		recency = max(recency*b.style.recent, 0.001)
+		recency = max(recency*b.style.ageFactor, 0.001)
 	}
 	return chosen
 }
@@ -223,7 +232,7 @@ func (b *builder) anyFact(offers []offer, r relation) (chosen *fact) {
 // fitness returns a factor for the probability of f, given the values that the argument has so far.
 func (b *builder) fitness(f *fact, r relation) float64 {
 	switch {
-	case slices.Contains(b.taken, f.hash): // as in a list of IDs, or a transfer from one account to another
+	case slices.Contains(b.taken, f.hash): // the IDs in a list, or the accounts of a transfer, mostly differ
 		return 0.01
 	case r != anyObject && slices.Contains(b.related, f.hash) != (r == relatedObject):
 		return 0.05
@@ -265,12 +274,12 @@ func (b *builder) pickRelation(p *place) relation {
 
 	return relation(b.weighted(int(relations), func(i int) float64 {
 		p.relations[i].prior = relationPriors[i]
-		return p.relations[i].weight(&p.total, linkDoubt)
+		return p.relations[i].weight(&p.total, linkPriorFloor)
 	}))
 }
 
-// learnLinks counts a result for every place that had the value of the decision d. The value may have come from another
-// place, or be a literal.
+// learnLinks counts a result in the link to every place that had the value of the decision d, whether d took the value
+// from that place, took it from another, or generated it.
 func (b *builder) learnLinks(d *decision, success bool) {
 	counted, isID := b.counted[:0], false
 	for _, f := range b.facts {
@@ -279,7 +288,7 @@ func (b *builder) learnLinks(d *decision, success bool) {
 			counted = append(counted, f.place)
 
 			if f.isID && !b.method.Query {
-				f.place.use.add(success, &d.place.total)
+				f.place.liveness.add(success, &d.place.total)
 				isID = true
 			}
 		}
@@ -290,12 +299,12 @@ func (b *builder) learnLinks(d *decision, success bool) {
 		if !isID {
 			counted = nil
 		}
-		d.place.namesakes.noteSuccess(d, counted)
+		d.place.nameGroup.noteSuccess(d, counted)
 	}
 }
 
-// namesObject reports whether a value at p tells one object from others, unlike an amount or an enum.
-func (p *place) namesObject() bool {
+// identifiesObject reports whether a value at p tells one object from others, unlike an amount or an enum.
+func (p *place) identifiesObject() bool {
 	if p.class == value.Text || p.class == value.Blob {
 		return len(p.hint.Declared.Strings) == 0
 	}

@@ -12,7 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// choices lists the ways to make a literal at one place.
+// choices lists the ways to make a literal, which is a new value, at one position (place) in an argument. Each has a
+// prior weight, and a group that a sequence's style may favor. This file has the choices for all types except texts.
 type choices []choice
 
 func (list *choices) add(g group, prior float64, generate func(b *builder, out []byte) []byte) {
@@ -45,21 +46,24 @@ func (b *builder) choicesOf(p *place, depth int) choices {
 		return list
 	}
 
+	// Every scalar can also be any value of its type, or a value that has succeeded here.
 	anyValue := func(b *builder, out []byte) []byte { return b.values.AppendValue(out, p.t, 0) }
-	list.add(groupOdd, 0.4, anyValue)
+	list.add(groupEdgeCase, 0.4, anyValue)
 	list.add(groupWide, 0.3, func(b *builder, out []byte) []byte {
-		if len(p.worked) == 0 {
+		if len(p.successfulValues) == 0 {
 			return anyValue(b, out)
 		}
-		return append(out, generate.Pick(b, p.worked)...)
+		return append(out, generate.Pick(b, p.successfulValues)...)
 	})
+
+	// An ID should mostly come from an earlier call.
 	if p.looksLikeID {
 		list.scale(0.3)
 	}
 	return list
 }
 
-// addStructure adds the choices whose number is the value: a Boolean, the presence of a pointer, the length of a list,
+// addStructure adds the choices whose index is the value: a Boolean, the presence of a pointer, the length of a list,
 // or the case of a variant.
 func (list *choices) addStructure(p *place, depth int, values *generate.Generator) {
 	switch t := p.t; {
@@ -123,10 +127,10 @@ func (list *choices) addIntegers(p *place) {
 	}
 }
 
-// favorite returns a number below n. For all places of a type, it is often the same throughout a sequence: a plan and
-// its customer need one currency.
+// favorite returns the index of one of an enum's n constants. For all places of a type, it is often the same throughout
+// a sequence: a plan and its customer need one currency.
 func (b *builder) favorite(p *place, n int) int {
-	if !b.values.WithProbability(b.style.sameness) {
+	if !b.values.WithProbability(b.style.favoritePercent) {
 		return b.IntN(n)
 	}
 	return int(value.Mix(b.style.salt, uint64(candid.Hash(p.hint.Type))) % uint64(n))
@@ -179,7 +183,7 @@ func (list *choices) addTimes() {
 		list.add(g, prior, func(b *builder, out []byte) []byte { return value.AppendTime(out, at(b)) })
 	}
 
-	// Times on a grid meet and overlap, and many programs accept no others.
+	// Times on a grid often coincide and overlap, and many programs accept no others.
 	ahead := func(b *builder, unit time.Duration) time.Time {
 		return b.now().Truncate(unit).Add(unit * time.Duration(1+b.IntN(4)))
 	}

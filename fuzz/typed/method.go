@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// Method describes a method, or a kind of command.
+// Method describes a method that a Generator may call, or one kind of command of a raft.FSM.
 type Method struct {
 	*value.Signature
 	// Name is the method's name in Hints.
@@ -17,7 +17,7 @@ type Method struct {
 	Results []*candid.Type
 	Hints   *hints.Hints
 	Query   bool
-	// IsCommand is set if the argument is encoded again, which needs all of its fields.
+	// IsCommand is set if the argument is encoded again as a command. The argument must then have all of its fields.
 	IsCommand bool
 	// Parsed has valid texts for the parts of Types that the program parses.
 	Parsed map[*candid.Type][]string
@@ -25,34 +25,40 @@ type Method struct {
 	TriesSparse bool
 	// Center identifies the method, as in value.Call.
 	Center int
-	// Weight is its relative frequency.
+	// Weight is the method's relative frequency.
 	Weight int
 }
 
 // method is a Method, with what a Generator has learned about it.
 type method struct {
 	Method
-	// args, results and decoded hold the outermost places.
-	args, results, decoded *place
-	// index holds the place of value.Call.Index, once a call has had one.
-	index       *place
+	// args is the root of the places in the arguments.
+	args *place
+	// results is the root of the places in the reply.
+	results *place
+	// decoded is the root of the places of values that the reply holds in JSON.
+	decoded *place
+	// index is the root of the place of value.Call.Index. It is nil until a call has had an index.
+	index *place
+	// requiredIDs are the places of the IDs that every argument has.
 	requiredIDs []*place
 
-	// bit stands for the method in a set. Beyond 64 methods, several share one.
+	// bit stands for the method in a set of methods. Beyond 64 methods, several share a bit.
 	bit uint64
-	// needs is the set of the updates that have come before every success so far.
-	needs  uint64
-	calls  rate
-	summit summit
+	// prerequisites is the set of the updates that have come before every success of the method so far.
+	prerequisites uint64
+	// calls counts the method's calls and successes.
+	calls rate
+	best  bestCall
 
-	// factor is its weight in the current style.
+	// factor is the method's weight in the current style.
 	factor float64
-	// failures counts its failed calls since the sequence last had a success.
+	// failures counts the method's failed calls in the current sequence. A successful update may halve it.
 	failures int
 }
 
 func (g *Generator) newMethod(described Method) *method {
-	m := &method{Method: described, bit: 1 << (len(g.list) % 64), needs: math.MaxUint64}
+	m := &method{Method: described, bit: 1 << (len(g.list) % 64), prerequisites: math.MaxUint64}
 	root := func(types []*candid.Type, name func(i int) string, isResult bool) *place {
 		p := &place{method: m, hint: new(hints.Hint), owner: words(m.Name), isResult: isResult}
 		for i, t := range types {
@@ -73,7 +79,8 @@ func (g *Generator) newMethod(described Method) *method {
 	return m
 }
 
-// findRequiredIDs adds the IDs at and within p to those of its method. Of pointers, it enters only a whole argument.
+// findRequiredIDs adds the IDs at and within p to the requiredIDs of its method. It skips lists, variants and pointers,
+// which may be empty, except for a pointer that is a whole argument.
 func (g *Generator) findRequiredIDs(p *place, depth int) {
 	switch {
 	case p == nil || depth == maxDepth:
@@ -104,31 +111,32 @@ func (g *Generator) noteFieldNames(t *candid.Type, seen map[*candid.Type]bool) {
 	}
 }
 
-// succeeded returns the set of the updates among the calls, and sets g.counts.
+// succeeded returns the set of the updates among the recent calls, and sets g.succeededCounts.
 func (g *Generator) succeeded(calls *value.Call) (set uint64) {
-	clear(g.counts)
-	for n := 0; calls != nil && n < 4*linkReach; calls, n = calls.Older, n+1 {
+	clear(g.succeededCounts)
+	for n := 0; calls != nil && n < 4*poolWindow; calls, n = calls.Older, n+1 {
 		if m := g.methods[calls.Center]; m != nil && !m.Query {
 			set |= m.bit
-			g.counts[m.Center]++
+			g.succeededCounts[m.Center]++
 		}
 	}
 	return set
 }
 
-// weightOf returns the relative probability of calling m next.
+// weightOf returns the relative probability of calling m next. It is low while the IDs or the prerequisites of m are
+// missing.
 func (g *Generator) weightOf(m *method) float64 {
 	weight := m.factor / float64(1+m.failures)
 	switch {
-	case m.calls.successes == 0 && !g.builder.isSupplied(m):
+	case m.calls.successes == 0 && !g.builder.hasRequiredIDs(m):
 		return weight / (4 + m.calls.tries/100)
 	case m.calls.successes == 0:
 		// Its prerequisites are unknown. They are more likely to be met the more has happened.
-		return weight * float64(1+bits.OnesCount64(g.done)) / 2 / (1 + m.calls.tries/200)
-	case m.needs&^g.done != 0 && !g.builder.isSupplied(m):
+		return weight * float64(1+bits.OnesCount64(g.succeededSet)) / 2 / (1 + m.calls.tries/200)
+	case m.prerequisites&^g.succeededSet != 0 && !g.builder.hasRequiredIDs(m):
 		return weight * 0.01
-	case m.needs&^g.done != 0:
-		// The first successes may have had more before them than they needed.
+	case m.prerequisites&^g.succeededSet != 0:
+		// A prerequisite may be false: the first successes may have had more calls before them than they needed.
 		return weight * (0.03 + 2/(2+m.calls.successes))
 	}
 
@@ -136,20 +144,22 @@ func (g *Generator) weightOf(m *method) float64 {
 		return weight
 	}
 
-	// A method that ends its object's life must leave the others time to use it.
+	// A method that ends its object's life, such as Delete, must leave the other methods time to use the object.
 	for _, p := range m.requiredIDs {
-		weight *= max(p.use.lift(), 0.4)
+		weight *= max(p.liveness.lift(), 0.4)
 	}
 
-	// Methods that only create things always succeed, and would spread the others' calls over many objects.
-	depth := float64(bits.OnesCount64(m.needs))
+	// Methods with many prerequisites are preferred. Methods that only create objects always succeed, and would spread
+	// the other methods' calls over many objects.
+	depth := float64(bits.OnesCount64(m.prerequisites))
 	if m.calls.successes < 8 {
 		depth = min(depth, 4)
 	}
 
-	// The state in which a method can succeed may be rare, and must be used while it lasts.
+	// The state in which a rare method can succeed must be used while it lasts. A method that has often succeeded in
+	// this sequence loses weight.
 	usual := g.successes / float64(len(g.list))
 	rarity := math.Pow(2*usual/(m.calls.successes+usual/4), 0.75)
-	surplus := float64(g.counts[m.Center]) / (1 + depth)
+	surplus := float64(g.succeededCounts[m.Center]) / (1 + depth)
 	return weight * rarity * (1 + depth/2) / (1 + surplus*(1+surplus)/2)
 }

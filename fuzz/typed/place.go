@@ -11,36 +11,44 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// place is a position in the arguments or the reply of a method. The elements of a list share one.
+// place is a position in the arguments or the reply of a method, such as the field order.items[].id. The elements of a
+// list share one place. A place in an argument learns where its values should come from: a generated literal, or a
+// fact, which is a value that an earlier successful call had at some place.
 type place struct {
 	// number is the index in Generator.places.
 	number int
 	method *method
-	t      *candid.Type // nil for a list of arguments or results
+	t      *candid.Type // nil for a root, which is the list of all arguments or results
 	class  value.Class
 	hint   *hints.Hint
-	// name has the words of the nearest field or parameter. owner has those that say whose field it is.
-	name, owner []string
-	inner       map[uint32]*place
+	// name has the words of the nearest field or parameter, for example "id".
+	name []string
+	// owner has the words that say what that field belongs to, for example "order".
+	owner []string
+	// inner has the places within this one, by field ID. An element has the ID 0, and a parameter its position.
+	inner map[uint32]*place
 
-	// choices are the ways to make a literal here, and links the places that may supply a value, by their numbers.
-	choices   []choice
-	links     []rate
+	// choices are the ways to make a literal here.
+	choices []choice
+	// links has the results of the calls whose value here equalled a fact of another place, by that place's number.
+	links []rate
+	// relations has the results of each way to relate a fact to the argument's other objects.
 	relations [relations]rate
-	total     rate
+	// total has the results of all calls with a value here.
+	total rate
 	// emptyChoice is the index in choices of the empty string, at the place of a text.
 	emptyChoice int
-	// namesakes is nil for a place in a reply, and for one whose name says nothing.
-	namesakes *namesakes
-	// use describes the updates that took an ID from this place.
-	use use
-	// worked holds the encoded values of some successful calls.
-	worked [][]byte
-	// kept is the decision of the method's summit, or nil.
-	kept *decision
+	// nameGroup has the places with the same name and type. It is nil in a reply, and for a name such as "id".
+	nameGroup *nameGroup
+	// liveness says whether the IDs that occur at this place are still usable afterwards.
+	liveness liveness
+	// successfulValues holds the encoded literals of some successful calls.
+	successfulValues [][]byte
+	// bestDecision is the decision here of the method's best call (see climb.go), or nil.
+	bestDecision *decision
 	// isResult is set for the places in a reply.
 	isResult bool
-	// looksLikeID is set if the name or the type suggests an issued value.
+	// looksLikeID is set if the name or the type suggests a value that the program issues.
 	looksLikeID bool
 	// hasIssuer is set once a reply has had an ID that, judging by names, is of the kind that the place takes.
 	hasIssuer bool
@@ -49,7 +57,7 @@ type place struct {
 	bestFitness float64
 }
 
-// maxPlaces limits the places of a Generator, since recursive types have no end of them.
+// maxPlaces limits the places of a Generator, since a recursive type has infinitely many.
 const maxPlaces = 4096
 
 // idWords end the names of the values that programs issue.
@@ -61,6 +69,7 @@ func (g *Generator) newPlace(outer *place, t *candid.Type, field string) *place 
 	p := &place{number: len(g.places), method: outer.method, t: t, class: value.ClassOf(t),
 		hint: outer.method.Hints.Of(t), name: outer.name, owner: outer.owner, isResult: outer.isResult}
 
+	// A wrapper field, such as "Ok", says nothing, so the place keeps the outer name.
 	if field != "" && field != "Ok" && field != codec.JSONField {
 		p.name = words(field)
 		if own := slices.Concat(outer.name, words(outer.hint.Type)); len(own) > 0 {
@@ -69,7 +78,7 @@ func (g *Generator) newPlace(outer *place, t *candid.Type, field string) *place 
 	}
 	endsInID := func(list []string) bool { return len(list) > 0 && slices.Contains(idWords, list[len(list)-1]) }
 	p.looksLikeID = endsInID(p.name) || endsInID(words(p.hint.Type))
-	g.joinNamesakes(p)
+	g.joinNameGroup(p)
 
 	g.places = append(g.places, p)
 	return p
@@ -112,12 +121,12 @@ func (p *place) add(id uint32, inner *place) *place {
 	return inner
 }
 
-// fact is a value in a successful call.
+// fact is one value in the argument or the reply of a successful call. Later arguments may reuse it.
 type fact struct {
 	place   *place
 	kind    candid.Kind
 	encoded []byte
-	// hash is equal for equal values, also of two types of integers.
+	// hash is equal for equal values, even if they are integers of different types.
 	hash uint64
 	// isID is set if the value stands for one object wherever it occurs. A short name or a small number may not.
 	isID bool
@@ -140,10 +149,10 @@ func (g *Generator) factsOf(c *value.Call) []fact {
 	return facts
 }
 
-// maxFacts limits the facts of one call.
+// maxFacts limits the facts that are taken from the Candid argument and reply of one call.
 const maxFacts = 96
 
-// appendFacts appends the values in a message, whose list of arguments or results has the place root.
+// appendFacts appends the values in a message. root is the place of the message's list of arguments or results.
 func (g *Generator) appendFacts(facts []fact, root *place, message []byte) []fact {
 	parts := g.messages.Decode(message).Parts
 	places, children := make([]*place, len(parts)), make([]int, len(parts)+1)
@@ -151,7 +160,7 @@ func (g *Generator) appendFacts(facts []fact, root *place, message []byte) []fac
 		position := children[part.Parent+1]
 		children[part.Parent+1]++
 
-		// A class says all about a time, so its fields get no places.
+		// A time is a record, but counts as one value, so its fields get no places.
 		if part.Parent < 0 {
 			places[i] = root.inner[uint32(position)]
 		} else if outer := places[part.Parent]; outer != nil && outer.class == value.None {
@@ -217,9 +226,9 @@ func (g *Generator) appendIndex(facts []fact, m *method, index []byte) []fact {
 
 func newFact(p *place, kind candid.Kind, encoded []byte) fact {
 	f := fact{place: p, kind: kind, encoded: encoded, hash: value.Hash(p.class, kind, encoded)}
-	if p.namesObject() && p.class != value.Integer {
+	if p.identifiesObject() && p.class != value.Integer {
 		f.isID = p.looksLikeID && len(encoded) > 3 || len(encoded) > 16
-	} else if p.namesObject() {
+	} else if p.identifiesObject() {
 		f.isID = candid.Integer(kind, encoded).BitLen() > 16
 	}
 	return f

@@ -13,7 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// formats are the texts that programs commonly validate. A format is likely at a place whose name has one of its words.
+// formats are the kinds of text that programs commonly validate. A format is likely at a position (place) in an
+// argument whose name has one of the format's words.
 var formats = []struct{ words, texts []string }{
 	{[]string{"email", "mail"}, []string{"a@example.com", "b@example.com", "c@example.com"}},
 	{[]string{"url", "uri", "endpoint", "webhook", "link"}, []string{"https://example.com/a", "https://example.com/b"}},
@@ -32,6 +33,8 @@ var formats = []struct{ words, texts []string }{
 // timeLayouts are the ways in which texts commonly hold a time.
 var timeLayouts = []string{time.DateOnly, time.RFC3339, "15:04"}
 
+// addTexts adds the ways to generate a text or a blob at p, each with its prior weight: short keys, common formats,
+// matches of the program's regular expressions, and the program's constants.
 func (list *choices) addTexts(p *place, g *Generator) {
 	add := func(g group, prior float64, text func(b *builder) string) {
 		list.add(g, prior, func(b *builder, out []byte) []byte {
@@ -71,7 +74,7 @@ func (list *choices) addTexts(p *place, g *Generator) {
 		add(groupUsual, 0.4, func(b *builder) string { return string(b.appendMatch(nil, pattern)) })
 	}
 	if all := p.method.Hints.Source.Strings; len(all) > 0 {
-		add(groupSource, 0.8, func(b *builder) string { return b.completed(generate.Pick(b, all)) })
+		add(groupSource, 0.8, func(b *builder) string { return b.withSuffix(generate.Pick(b, all)) })
 	}
 	for _, samples := range p.method.Hints.Samples {
 		add(groupUsual, 1/float64(len(p.method.Hints.Samples)), among(samples))
@@ -96,8 +99,9 @@ func (list *choices) addTexts(p *place, g *Generator) {
 	}
 }
 
-// completed returns a constant of the source. If it looks like a prefix, it mostly gets a number.
-func (b *builder) completed(constant string) string {
+// withSuffix returns a constant of the source. If the constant looks like a prefix, such as "user-", it mostly appends
+// a number.
+func (b *builder) withSuffix(constant string) string {
 	if last, _ := utf8.DecodeLastRuneInString(constant); strings.ContainsRune("-_:/#", last) && b.IntN(4) > 0 {
 		return constant + strconv.Itoa(1+b.IntN(3))
 	}
@@ -117,8 +121,8 @@ func (g *Generator) patternsOf(m *method) (parsed []*syntax.Regexp) {
 // maxMatchBytes is the length from which appendMatch repeats nothing more.
 const maxMatchBytes = 1024
 
-// appendMatch appends a short text that a regular expression matches. It uses few characters, so that calls meet at the
-// same text.
+// appendMatch appends a short text that a regular expression matches. It uses few different characters, so that calls
+// often have the same text.
 func (b *builder) appendMatch(out []byte, re *syntax.Regexp) []byte {
 	repeat := func(n int) []byte {
 		for i := 0; i < n && len(out) < maxMatchBytes; i++ {
