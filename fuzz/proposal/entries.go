@@ -14,8 +14,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// RecordEntries records the tests of the raft.FSM a, and returns a sequence for each log. The summary is nil if
-// there are no tests.
+// RecordEntries runs the unit tests of the raft.FSM a, records the log entries that they apply, and returns a sequence
+// for each log. The summary is nil if there are no tests. A failure to record becomes the summary's Off.
 func RecordEntries(ctx context.Context, t *runner.Target, a *runner.App, tests Tests) (sequences []*sequence.Sequence,
 	summary *runner.UnitTests) {
 	var recording *record.Recording
@@ -51,8 +51,9 @@ func RecordEntries(ctx context.Context, t *runner.Target, a *runner.App, tests T
 	return sequences, summary
 }
 
-// SequenceOf returns the sequence that gives a log to the raft.FSM a. Each entry keeps its index, which may be an ID,
-// unless Raft could not have given it that: tests also use 0, or one index for all.
+// SequenceOf returns the sequence that applies a log to the raft.FSM a. Each entry keeps its index, since a machine may
+// use the index as an ID. An index that Raft could not have assigned is replaced by the next one: tests also use 0, or
+// one index for all entries.
 func SequenceOf(t *runner.Target, a *runner.App, log []record.Entry) *sequence.Sequence {
 	s := &sequence.Sequence{}
 	call := func(export string, arg []byte) {

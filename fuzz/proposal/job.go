@@ -9,47 +9,61 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
 )
 
-// Job is one of the parallel native searches of a Source. It runs one process after another.
+// Job is one of the parallel native searches of a Source. It runs one process after another, each of which remixes the
+// calls of the package's unit tests. It hands the results to its caller, who judges them in the module: sequences that
+// have failed natively, the tests themselves, and samples, which are remixed sequences that did not fail.
 type Job struct {
 	*Source
+	// request is the input of the next process. Crashes and failures narrow it.
 	request wire.Request
-	// index is its number among count jobs, which share out the tests.
-	index, count int
-	// Steps counts its native steps.
+	// index is the job's number, from 0 to count-1.
+	index int
+	// count is the number of jobs, which share out the tests.
+	count int
+	// Steps counts the job's native steps.
 	Steps uint64
 
-	// tests and samples wait for Next, which takes them by turns. shown has the features of the samples so far.
-	tests     [][]wire.Call
-	samples   []wire.Sample
-	shown     map[uint64]bool
+	// tests are the tests that Next has not returned yet.
+	tests [][]wire.Call
+	// samples are the samples of the latest process that Next has not returned yet.
+	samples []wire.Sample
+	// seenFeatures has the wire.Sample.Feature of each sample that Next has returned.
+	seenFeatures map[uint64]bool
+	// testsTurn makes Next alternate between tests and samples.
 	testsTurn bool
-	// unchecked counts its tests for which Checked was not called.
-	unchecked, diverged int
+	// unchecked counts the job's tests for which Checked was not called.
+	unchecked int
+	// diverged counts the calls that succeeded in a test, but not when a process replayed them.
+	diverged int
 
-	// setbacks counts the crashes, and the finds that did not replay, by their keys.
-	setbacks map[string]int
-	crashes  int
-	// limits are clauses about what it has given up.
-	limits []string
-	ended  bool
+	// failureCounts counts the crashes of each method, and the settled failures with each key.
+	failureCounts map[string]int
+	// crashes counts the crashes of all methods.
+	crashes int
+	// limitations has a clause for the summary about each thing that the job has given up.
+	limitations []string
+	ended       bool
 }
 
 const (
-	// A find may depend on the order of a map, so a property gets maxMisses finds that do not replay.
-	maxMisses = 8
-	// A method is left out after maxMethodCrashes, and the job ends after maxCrashes of all.
-	maxMethodCrashes, maxCrashes = 2, 12
+	// maxFailedReplays is the number of failures with one key that the module does not reproduce, after which the job
+	// gives the key up. One is too few, since a failure may depend on the order of a map.
+	maxFailedReplays = 8
+	// maxMethodCrashes is the number of crashes after which a method is left out.
+	maxMethodCrashes = 2
+	// maxCrashes is the number of all crashes after which the job ends.
+	maxCrashes = 12
 )
 
 // NewJob returns one of count jobs. start is the time of the module's initial state.
 func (s *Source) NewJob(index, count int, start int64) *Job {
-	j := &Job{Source: s, request: s.request, index: index, count: count, shown: map[uint64]bool{},
-		setbacks: map[string]int{}}
+	j := &Job{Source: s, request: s.request, index: index, count: count, seenFeatures: map[uint64]bool{},
+		failureCounts: map[string]int{}}
 	j.request.Start = start
 	j.request.ProposeTests = true
 
-	// A process replaces these by tests that it has moved to the module's clock, unless it cannot start.
-	for _, recorded := range j.share(s.request.Tests) {
+	// These tests are a fallback. The first process that starts replaces them by tests on the module's clock.
+	for _, recorded := range j.ownTests(s.request.Tests) {
 		var calls []wire.Call
 		for _, c := range recorded {
 			if slices.ContainsFunc(s.request.Methods, func(m wire.Method) bool { return m.Name == c.Method }) {
@@ -76,11 +90,12 @@ func (s *Source) AlignedTests(ctx context.Context, start int64, d time.Duration)
 	return j.tests, !j.request.ProposeTests && time.Now().Before(end)
 }
 
-// KeepEnums keeps the job from values outside of an enum that has an unmarshaler. If the module skips such calls, their
-// finds would not replay, and the job would give up a property that has a real bug too.
+// KeepEnums restricts an enum that has an unmarshaler to its constants. It is for a module that skips calls with other
+// values: their failures would not replay, and the job would give up a property that has a real bug too.
 func (j *Job) KeepEnums() { j.request.KeepsEnums = true }
 
-func (j *Job) share(tests [][]wire.Call) (own [][]wire.Call) {
+// ownTests returns the job's share of tests.
+func (j *Job) ownTests(tests [][]wire.Call) (own [][]wire.Call) {
 	for i := j.index; i < len(tests); i += j.count {
 		own = append(own, tests[i])
 	}
@@ -90,7 +105,8 @@ func (j *Job) share(tests [][]wire.Call) (own [][]wire.Call) {
 // Ended reports whether further calls of Search are useless.
 func (j *Job) Ended() bool { return j.ended }
 
-// Search runs one process, and returns its finds. The caller passes each to Settle.
+// Search runs one process for at most steps and d, and returns the sequences that have failed natively. The caller
+// replays each in the module, and passes the result to Settle.
 func (j *Job) Search(ctx context.Context, seed, steps uint64, d time.Duration) []wire.Failure {
 	j.request.Seed, j.request.Steps, j.request.Duration = seed, steps, d
 	result, err := j.binary.Run(ctx, &j.request)
@@ -105,31 +121,32 @@ func (j *Job) Search(ctx context.Context, seed, steps uint64, d time.Duration) [
 	}
 	if len(result.Tests) > 0 {
 		j.request.ProposeTests = false
-		j.tests = j.share(result.Tests)
+		j.tests = j.ownTests(result.Tests)
 		j.unchecked = len(j.tests)
 		j.diverged = result.Diverged
 	}
 
-	if result.Crash != nil && j.avoid(result.Crash) {
+	if result.Crash != nil && j.avoidCrash(result.Crash) {
 		return append(result.Failures, *result.Crash)
 	}
 	return result.Failures
 }
 
-func (j *Job) limit(format string, args ...any) {
-	j.limits = append(j.limits, fmt.Sprintf(format, args...))
+func (j *Job) addLimitation(format string, args ...any) {
+	j.limitations = append(j.limitations, fmt.Sprintf(format, args...))
 }
 
+// end ends the job, and notes the reason for the summary.
 func (j *Job) end(format string, args ...any) {
-	j.limit(format, args...)
+	j.addLimitation(format, args...)
 	j.ended = true
 }
 
-// avoid keeps the next processes from the cause of a crash, and reports whether that may be a bug.
-func (j *Job) avoid(crash *wire.Failure) (isFind bool) {
+// avoidCrash counts a crash, and keeps later processes from its cause. It reports whether the crash may be a bug.
+func (j *Job) avoidCrash(crash *wire.Failure) (mayBeBug bool) {
 	calls := crash.Sequences[0]
 	j.crashes++
-	j.setbacks[crash.Method+" crashes"]++
+	j.failureCounts[crash.Method+" crashes"]++
 
 	switch {
 	case len(calls) == 0:
@@ -138,26 +155,28 @@ func (j *Job) avoid(crash *wire.Failure) (isFind bool) {
 	case j.crashes == maxCrashes:
 		j.end("it gave up after %d crashes", maxCrashes)
 	case crash.Method == "":
-		// A ticker fires for every period of a wait, while a module skips the ticks that it has missed.
+		// The crash came during a wait. Natively, a ticker fires for every period of a wait, while a module skips the
+		// ticks that it has missed.
 		j.request.MaxWait = (time.Duration(calls[len(calls)-1].Time) / 1000).Truncate(time.Second)
-		j.limit("it shortened its waits, since one %s", crash.Reason)
-	case j.setbacks[crash.Method+" crashes"] == maxMethodCrashes:
+		j.addLimitation("it shortened its waits, since one %s", crash.Reason)
+	case j.failureCounts[crash.Method+" crashes"] == maxMethodCrashes:
 		isCause := func(m wire.Method) bool { return m.Name == crash.Method }
 		j.request.Methods = slices.DeleteFunc(slices.Clone(j.request.Methods), isCause)
-		j.limit("it left out %s, which %s", j.App.GoMethods[crash.Method], crash.Reason)
+		j.addLimitation("it left out %s, which %s", j.App.GoMethods[crash.Method], crash.Reason)
 	}
 	return true
 }
 
-// Settle notes whether a find has failed in the module too. Later processes look for other failures then.
+// Settle notes whether the module has reproduced a native failure. If it has, or after maxFailedReplays, later
+// processes no longer look for failures with that key.
 func (j *Job) Settle(f wire.Failure, replayed bool) {
-	j.setbacks[f.Key]++
-	if !replayed && j.setbacks[f.Key] < maxMisses {
+	j.failureCounts[f.Key]++
+	if !replayed && j.failureCounts[f.Key] < maxFailedReplays {
 		return
 	}
 
 	if !replayed && f.OfProperty() {
-		j.limit("it gave up %s after %d finds that did not replay", f.Method, maxMisses)
+		j.addLimitation("it gave up %s after %d finds that did not replay", f.Method, maxFailedReplays)
 	}
 
 	without := func(names []string) []string {
@@ -168,14 +187,15 @@ func (j *Job) Settle(f wire.Failure, replayed bool) {
 	j.request.KnownPanics = append(j.request.KnownPanics, f.Key)
 }
 
-// Next returns a recorded test or a remixed sequence, or nil. The caller must call Checked for a test.
+// Next returns a recorded test or a sample, by turns, or nil if neither is left. It skips a sample whose feature it has
+// returned before. The caller must call Checked once it has checked a whole test.
 func (j *Job) Next(wantsSamples bool) (calls []wire.Call, isTest bool) {
 	j.testsTurn = !j.testsTurn
 	for wantsSamples && len(j.samples) > 0 && (!j.testsTurn || len(j.tests) == 0) {
 		s := j.samples[0]
 		j.samples = j.samples[1:]
-		if s.Feature == 0 || !j.shown[s.Feature] {
-			j.shown[s.Feature] = true
+		if s.Feature == 0 || !j.seenFeatures[s.Feature] {
+			j.seenFeatures[s.Feature] = true
 			return s.Calls, false
 		}
 	}

@@ -22,7 +22,7 @@ func newTestSource() *Source {
 func TestAJobAvoidsWhatCrashes(t *testing.T) {
 	s := newTestSource()
 	j := s.NewJob(0, 1, 0)
-	crash := func(c wire.Call) { j.avoid(&wire.Failure{Method: c.Method, Sequences: [][]wire.Call{{c}}}) }
+	crash := func(c wire.Call) { j.avoidCrash(&wire.Failure{Method: c.Method, Sequences: [][]wire.Call{{c}}}) }
 
 	crash(wire.Call{Time: int64(1000 * time.Hour)})
 	for range maxMethodCrashes {
@@ -44,16 +44,16 @@ func TestAJobAvoidsWhatCrashes(t *testing.T) {
 	}
 }
 
-// Otherwise each process would end at the same false find, and hide all true ones.
+// Otherwise each process would end at the same false failure, and hide all true ones.
 func TestAJobGivesUpAPropertyThatNeverReplays(t *testing.T) {
 	j := newTestSource().NewJob(0, 1, 0)
-	for range maxMisses {
+	for range maxFailedReplays {
 		if len(j.request.Invariants) != 2 {
 			t.Fatal("the property was given up early")
 		}
 		j.Settle(wire.Failure{Method: "one", Key: "one"}, false)
 	}
-	if !slices.Equal(j.request.Invariants, []string{"two"}) || !strings.Contains(j.limits[0], "gave up one") {
+	if !slices.Equal(j.request.Invariants, []string{"two"}) || !strings.Contains(j.limitations[0], "gave up one") {
 		t.Errorf("the next request checks %q", j.request.Invariants)
 	}
 }

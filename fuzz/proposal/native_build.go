@@ -12,12 +12,13 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 )
 
-// This file builds and runs the native search of a Go package. Package remix is the search itself.
+// This file builds the native search of a Go package: a test binary that remixes the calls of its unit tests, guided by
+// coverage. native_run.go runs it, and package remix is the search itself.
 //
 //	buildSearch: source ─▶ a probe in each block ─▶ a test binary with package remix, and without the user's tests
 //	Run:         Request ─▶ one process in the sandbox ─▶ its reports, or the sequence in which it has crashed
 //
-// Nothing that it returns is a verdict: the caller replays it in the module.
+// Nothing that the search returns is a verdict: the caller replays it in the module.
 //
 // searchBinary.Run may be called from several goroutines.
 
@@ -57,6 +58,7 @@ func blockStarts(file *ast.File) (starts []token.Pos) {
 		return nil
 	}
 
+	// The body of a switch or a select holds only clauses, so its probes go into the clauses.
 	hasClauses := map[*ast.BlockStmt]bool{}
 	for n := range ast.Preorder(file) {
 		switch n := n.(type) {

@@ -9,7 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/hints"
 )
 
-// DescribeMethods adds the types in a module's interface to the methods of a request.
+// DescribeMethods adds the types in a module's interface to the methods of a request. The native search has no Candid
+// parser, so it gets the types as a flat table, r.Places, whose elements refer to each other by index.
 func DescribeMethods(r *wire.Request, d *candid.Description, h *hints.Hints) {
 	t := placeTable{hints: h, compounds: map[*candid.Type]int{}}
 	for i := range r.Methods {
@@ -25,7 +26,8 @@ func DescribeMethods(r *wire.Request, d *candid.Description, h *hints.Hints) {
 type placeTable struct {
 	hints  *hints.Hints
 	places []wire.Place
-	// compounds has the index of each type with parts. A scalar has a place for each of its uses.
+	// compounds has the index of each type with parts. A scalar is not in it, and gets a new place for each of its
+	// uses.
 	compounds map[*candid.Type]int
 }
 
@@ -55,7 +57,7 @@ func (t *placeTable) add(typ *candid.Type) int {
 	return t.compound(wire.Record, typ, fields...) // null has the bytes of an empty record
 }
 
-// compound adds the place of typ, which is nil for a list of arguments or results.
+// compound adds the place of typ with its parts, and returns its index. typ is nil for a list of arguments or results.
 func (t *placeTable) compound(kind wire.Kind, typ *candid.Type, parts ...*candid.Type) int {
 	i := len(t.places)
 	t.places = append(t.places, wire.Place{Kind: kind})
@@ -68,6 +70,7 @@ func (t *placeTable) compound(kind wire.Kind, typ *candid.Type, parts ...*candid
 	return i
 }
 
+// scalar returns the place for typ, with the constants that the source suggests. ok is false for a type with parts.
 func (t *placeTable) scalar(typ *candid.Type) (_ wire.Place, ok bool) {
 	h := t.hints.Of(typ)
 	integers := slices.Concat(h.Declared.Integers, h.Compared.Integers)

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild/stdlib"
 )
 
-// searchResult is what one process has reported.
+// searchResult is the sum of the reports that one process of the native search has written (see native_build.go).
 type searchResult struct {
 	wire.Report
 	// Crash is nil unless the process has ended early. Its sequence is empty if that was outside of any step.
@@ -22,13 +22,13 @@ type searchResult struct {
 }
 
 const (
-	// slack is the time beyond Request.Duration after which a process is killed. It should have ended by itself.
-	slack = 20 * time.Second
+	// killDelay is the time beyond Request.Duration after which a process is killed. It should have ended by itself.
+	killDelay = 20 * time.Second
 	// maxReportBytes is above what the limits on recordings and samples allow.
 	maxReportBytes = 128 << 20
 )
 
-// Run runs one process. With an error, the result has what that has reported before.
+// Run runs one process of the search in the sandbox. With an error, the result still has the process's earlier reports.
 func (b searchBinary) Run(ctx context.Context, r *wire.Request) (result searchResult, _ error) {
 	request, err := json.Marshal(r)
 	if err != nil {
@@ -36,10 +36,12 @@ func (b searchBinary) Run(ctx context.Context, r *wire.Request) (result searchRe
 	}
 
 	var output native.TailBuffer
-	p := native.Process{Binary: string(b), Timeout: max(r.Duration, 0) + slack, Output: &output,
+	p := native.Process{Binary: string(b), Timeout: max(r.Duration, 0) + killDelay, Output: &output,
 		Inputs:  map[string][]byte{wire.RequestFile: request},
 		Outputs: map[string]int64{wire.ReportFile: maxReportBytes, wire.LogFile: wire.MaxLogBytes}}
-	if r.Steps == 0 { // the replay of the tests must repeat as they do, whereas a search would only be slower
+	// Without steps, the process only replays the tests. That must be as repeatable as their recording, whereas the
+	// same setting would only slow a search down.
+	if r.Steps == 0 {
 		p.Env = []string{stdlib.RecordedTestVariable + "=replay"}
 	}
 	exit, err := p.Run(ctx)
@@ -47,6 +49,7 @@ func (b searchBinary) Run(ctx context.Context, r *wire.Request) (result searchRe
 		return result, err
 	}
 
+	// If the reports stop before the one with Ended, the process was killed or has crashed.
 	for d := json.NewDecoder(bytes.NewReader(exit.Files[wire.ReportFile])); !result.Ended; {
 		var next wire.Report
 		switch err := d.Decode(&next); {
@@ -72,7 +75,8 @@ func (r *searchResult) add(next wire.Report) {
 
 var crashLine = regexp.MustCompile(`(?m)^(panic|fatal error): .{0,500}`)
 
-// crashOf describes the end of a process that has not written its last report.
+// crashOf describes the end of a process that has not written its last report. The process's log has the calls of the
+// sequence that it was running.
 func crashOf(exit native.Exit, output []byte) *wire.Failure {
 	calls := wire.ParseLog(exit.Files[wire.LogFile])
 	f := &wire.Failure{Crashed: true, Sequences: [][]wire.Call{calls}}

@@ -17,7 +17,9 @@ import (
 // maxWait is the longest wait. A test on the real clock may need to go from the module's start to today.
 const maxWait = 20 * 366 * value.Day
 
-// newRequest translates what the target allows for a. The error says why a native search cannot follow that.
+// newRequest returns the input for the native search of a, which remixes the calls of its unit tests outside the
+// module. The request allows the same methods, arguments and waits as the target does. The error says why a native
+// search cannot match the target.
 func newRequest(t *runner.Target, a *runner.App) (r wire.Request, err error) {
 	if a.Restored {
 		return r, errors.New("a native search cannot start from the state of --data")
@@ -29,13 +31,15 @@ func newRequest(t *runner.Target, a *runner.App) (r wire.Request, err error) {
 		r.Init = a.UpgradeArg
 	}
 	if codec.IsJSON(r.Init) {
-		if r.Init, err = approximated(r.Init, a.Interface.Init); err != nil {
+		if r.Init, err = approximateInCandid(r.Init, a.Interface.Init); err != nil {
 			return r, errors.New("a native search cannot read this --init")
 		}
 	}
 	if t.Config.Off.Has(sequence.FaultTime) {
 		r.MaxWait = 0
 	}
+
+	// Whole seconds among the source's constants may be periods that are worth waiting for.
 	for _, n := range a.Last.Hints.Source.Integers {
 		if d := time.Duration(n); d >= time.Second && d <= 400*value.Day && d%time.Second == 0 {
 			r.Durations = append(r.Durations, d)
@@ -48,7 +52,7 @@ func newRequest(t *runner.Target, a *runner.App) (r wire.Request, err error) {
 		}
 		method := wire.Method{Name: m.Name, Query: m.Query, Weight: m.Weight}
 		for _, arg := range m.Args {
-			if arg, err = approximated(arg, m.Types); err != nil {
+			if arg, err = approximateInCandid(arg, m.Types); err != nil {
 				return r, errors.New("a native search cannot read the arguments of this --call")
 			}
 			method.Fixed = append(method.Fixed, arg)
@@ -61,9 +65,10 @@ func newRequest(t *runner.Target, a *runner.App) (r wire.Request, err error) {
 	return r, err
 }
 
-// approximated returns an argument in Candid, which is all that a native search reads. It may miss the effect of an
-// unmarshaler. That costs only proposals, since the module replays them with the argument itself.
-func approximated(arg []byte, types []*candid.Type) ([]byte, error) {
+// approximateInCandid converts an argument in JSON to Candid, which is all that a native search reads. The result may
+// miss the effect of an unmarshaler. That can only cost proposals, since the module replays them with the original
+// argument.
+func approximateInCandid(arg []byte, types []*candid.Type) ([]byte, error) {
 	if !codec.IsJSON(arg) {
 		return arg, nil
 	}
@@ -79,7 +84,7 @@ func workloadOf(t *runner.Target, a *runner.App) (calls []wire.Call, _ error) {
 		case message.Change != 0 || m == nil || a.First != a.Last:
 			return nil, errWorkload
 		case !m.Query:
-			arg, err := approximated(message.Arg, m.Types)
+			arg, err := approximateInCandid(message.Arg, m.Types)
 			if err != nil {
 				return nil, errWorkload
 			}

@@ -16,17 +16,19 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// Source proposes sequences for one Go package.
+// Source proposes sequences for one Go package to the fuzzer. It holds the recorded calls of the package's unit tests,
+// and the binary of the native search, which remixes them. Its Jobs run that binary.
 type Source struct {
 	App    *runner.App
 	target *runner.Target
-	// request has what all processes have in common.
+	// request is the part of the input that all processes of the search have in common.
 	request   wire.Request
 	recording record.Recording
 	binary    searchBinary
-	scratch   string
-	// off says why it proposes nothing, or is nil.
-	off error
+	// scratch is the temporary folder that Close removes.
+	scratch string
+	// disabledBy is the reason why the source proposes nothing, or nil.
+	disabledBy error
 }
 
 // MayHaveTests is a quick check for whether Open may return a Source. dir is "" if k has no package.
@@ -34,6 +36,8 @@ func MayHaveTests(k *runner.Canister, dir string) bool {
 	if dir == "" {
 		return false
 	}
+
+	// If the program has further packages of the user's, the tests may be in those.
 	own, _ := metadata.ParseDeclarations(gostate.CustomSections(k.Wasm)[metadata.DeclarationsSection])
 	return len(own) > 1 || len(gobuild.TestFiles(dir)) > 0
 }
@@ -62,15 +66,15 @@ type Tests struct {
 	Dir string
 	// Duration is 0 for a search without a limit on its time.
 	Duration time.Duration
-	// Repeats is as in record.Settings.
+	// Repeats runs quick tests twice, to see whether their calls vary (see record.Settings).
 	Repeats bool
 }
 
-// Open records the tests of a, and builds its native search. It returns nil if there are none. The caller
-// must close any other result.
+// Open records the tests of a, and builds its native search. It returns nil if there are no tests. The caller must
+// close any other result. A failure is no error: the Source is then not ready, and its Summary says why.
 func Open(ctx context.Context, t *runner.Target, a *runner.App, tests Tests) *Source {
 	s, hasTests := &Source{App: a, target: t}, true
-	s.off = gobuild.Open(ctx, tests.Dir, gobuild.Flags{}, func(ctx context.Context, p *gobuild.Package) error {
+	s.disabledBy = gobuild.Open(ctx, tests.Dir, gobuild.Flags{}, func(ctx context.Context, p *gobuild.Package) error {
 		hasTests = record.HasTests(p)
 		if !hasTests {
 			return nil
@@ -81,11 +85,12 @@ func Open(ctx context.Context, t *runner.Target, a *runner.App, tests Tests) *So
 		return nil
 	}
 	if ctx.Err() != nil {
-		s.off = errInterrupted
+		s.disabledBy = errInterrupted
 	}
 	return s
 }
 
+// prepare records the tests. It builds the search only if they call a method that the search may call.
 func (s *Source) prepare(ctx context.Context, p *gobuild.Package, tests Tests) (err error) {
 	if s.request, err = newRequest(s.target, s.App); err != nil {
 		return err
@@ -119,13 +124,14 @@ func newScratch() (string, error) {
 	return os.MkdirTemp(temporary, "lockstep-native-")
 }
 
+// isCalled reports whether a recorded test calls the method.
 func (s *Source) isCalled(method string) bool {
 	_, called := s.recording.Called[method]
 	return called
 }
 
 // IsReady reports whether the source has anything to propose.
-func (s *Source) IsReady() bool { return s.off == nil && s.binary != "" }
+func (s *Source) IsReady() bool { return s.disabledBy == nil && s.binary != "" }
 
 // SharedWith returns the source for another target of the same Config. It is valid until s is closed.
 func (s *Source) SharedWith(t *runner.Target) *Source {
@@ -141,8 +147,8 @@ func (s *Source) Close() error { return os.RemoveAll(s.scratch) }
 // Summary describes what the source and its jobs have done.
 func (s *Source) Summary(jobs []*Job) runner.UnitTests {
 	u := runner.UnitTests{Canister: s.App.Name}
-	if s.off != nil {
-		u.Off = s.off.Error()
+	if s.disabledBy != nil {
+		u.Off = s.disabledBy.Error()
 		return u
 	}
 
@@ -163,11 +169,12 @@ func (s *Source) Summary(jobs []*Job) runner.UnitTests {
 
 	for _, j := range jobs {
 		u.NativeSteps += j.Steps
-		if len(s.target.Config.Calls) == 0 && s.request.MaxWait > 0 { // or else the user has asked for that
+		// Tests are expected to diverge if the user has restricted the calls, or switched waits off.
+		if len(s.target.Config.Calls) == 0 && s.request.MaxWait > 0 {
 			u.Diverged = max(u.Diverged, j.diverged)
 		}
 		u.Unchecked += j.unchecked
-		for _, limit := range j.limits {
+		for _, limit := range j.limitations {
 			if !slices.Contains(u.Limits, limit) {
 				u.Limits = append(u.Limits, limit)
 			}

@@ -11,8 +11,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// StepsOf returns a step for each of the calls, with labels after those that r has used. The module issues other IDs
-// than the native program has, so the steps refer to the replies that they took theirs from.
+// StepsOf converts native calls and waits to steps for the module, with labels after the last that r has used. The
+// module issues other IDs than the native program did, so a step refers to the earlier reply from which it took an ID,
+// and gets the module's ID when it runs.
 func (s *Source) StepsOf(r *runner.Runner, calls []wire.Call) (steps []sequence.Step) {
 	issued := value.Issued{}
 	for i, c := range calls {
@@ -20,6 +21,7 @@ func (s *Source) StepsOf(r *runner.Runner, calls []wire.Call) (steps []sequence.
 		if m := s.App.Last.ByName[c.Method]; m != nil {
 			step = sequence.Step{Label: step.Label, Action: sequence.Call, Caller: s.target.Owner(),
 				Canister: s.App.Name, Method: m.Name, Arg: slices.Concat(m.Header, c.Arg)}
+			// The user has prescribed the arguments, and the native search has seen only an approximation.
 			if len(m.Args) > 0 {
 				step.Arg = m.Args[max(c.Fixed-1, 0)%len(m.Args)]
 			}
