@@ -5,79 +5,87 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 )
 
-// tried is the result of one try of a call.
-type tried struct {
-	call    *draft
-	reply   []byte
-	failed  bool
+// An attempt is how a walk (see walk.go) makes one successful call of a method. It tries a call, undoes the call if the
+// application refuses it, and tries a mutation. If all mutations fail, a heuristic may first make a setup call, which
+// establishes a missing precondition (see precondition.go).
+
+// tryResult is the result of one try of a call.
+type tryResult struct {
+	call   *callDraft
+	reply  []byte
+	failed bool
+	// outcome is the milestone for the way in which the call ended, such as one particular error.
 	outcome *milestone
-	path    uint32 // see coverage
-	gaps    []gap
-	// closeness says how nearly a failed call passed its last comparison of amounts, as in gap.
+	// path identifies the call's path through the code (see coverage.path).
+	path uint32
+	// distances are the branch distances in the properties after a successful call.
+	distances []branchDistance
+	// closeness says how nearly a failed call passed its last comparison of amounts, from 0 to 1 (see branchDistance).
 	closeness float64
 }
 
-// request describes an attempt to make a successful call.
-type request struct {
+// attemptRequest describes an attempt to make a successful call.
+type attemptRequest struct {
 	method *runner.Method
 	// first, if not nil, is the call to try first.
-	first *draft
-	// goal, if not nil, is the failed call for which this one is a remedy.
-	goal *history
-	// depth is how deeply remedies may nest.
-	depth int
+	first *callDraft
+	// blocked, if not nil, is the failed call for which this attempt is a setup call.
+	blocked *history
+	// setupDepth is how deeply setup calls may nest below this attempt.
+	setupDepth int
 }
 
 // rareHits is the number of hits below which an outcome counts as rare.
 const rareHits = 16
 
 // attempt tries to make a successful call, and reports whether it did.
-func (w *walker) attempt(r request) (_ bool, err error) {
-	// The result counts for the situation before the attempt, which remedies change.
+func (w *walker) attempt(r attemptRequest) (_ bool, err error) {
+	// The result counts for the state before the attempt, which setup calls change.
 	keys := w.successRates.keys(r.method)
 
-	tn := &turn{request: r}
-	tn.last, err = w.vary(r.method, r.first, r.goal)
-	if err == nil && tn.last.failed {
-		_, err = w.consult(stageBlocked, tn)
+	sc := &stageContext{request: r}
+	sc.last, err = w.tryUntilSuccess(r.method, r.first, r.blocked)
+	if err == nil && sc.last.failed {
+		_, err = w.runHeuristics(stageBlocked, sc)
 	}
 	if err != nil {
 		return false, err
 	}
 
-	w.successRates.count(keys, !tn.last.failed || tn.last.outcome.hits < rareHits)
-	if !tn.last.failed {
-		return w.accept(tn)
+	// A rare error counts as a success, since it is progress too.
+	w.successRates.count(keys, !sc.last.failed || sc.last.outcome.hits < rareHits)
+	if !sc.last.failed {
+		return w.accept(sc)
 	}
 
 	// A refusal can leave changes behind that only a later call shows, so it sometimes stays in the sequence.
-	if r.goal == nil && w.generator.WithProbability(w.style.keptFailures) {
-		err = w.happen(tn.last.call.Step)
+	if r.blocked == nil && w.generator.WithProbability(w.profile.keepFailurePercent) {
+		err = w.applyEvent(sc.last.call.Step)
 	}
 	w.methods[r.method.Center].failures++
 	return false, err
 }
 
 // accept ends an attempt whose last call has succeeded, and reports whether a successful call remains.
-func (w *walker) accept(tn *turn) (bool, error) {
-	if _, err := w.consult(stageAccepted, tn); err != nil || tn.last.failed {
+func (w *walker) accept(sc *stageContext) (bool, error) {
+	if _, err := w.runHeuristics(stageAccepted, sc); err != nil || sc.last.failed {
 		return false, err
 	}
-	if err := w.succeeded(tn.last); err != nil {
+	if err := w.succeeded(sc.last); err != nil {
 		return false, err
 	}
 
-	// After a remedy, the call that it serves comes next.
-	if tn.request.goal != nil {
+	// After a setup call, the blocked call comes next.
+	if sc.request.blocked != nil {
 		return true, nil
 	}
-	_, err := w.consult(stageFollowUp, tn)
+	_, err := w.runHeuristics(stageFollowUp, sc)
 	return true, err
 }
 
-// vary tries calls of m until one succeeds, and returns that. If it gives up, it returns the most promising failure.
-// first and goal are as in request. Most tries vary the most promising call so far.
-func (w *walker) vary(m *runner.Method, first *draft, goal *history) (best tried, err error) {
+// tryUntilSuccess tries calls of m until one succeeds, and returns that call. If it gives up, it returns the most
+// promising failure. Most tries mutate the most promising call so far. first and blocked are as in attemptRequest.
+func (w *walker) tryUntilSuccess(m *runner.Method, first *callDraft, blocked *history) (best tryResult, err error) {
 	g := w.generator
 	w.pinned = new(w.Save())
 	w.drafts.refusal = nil
@@ -89,8 +97,8 @@ func (w *walker) vary(m *runner.Method, first *draft, goal *history) (best tried
 		return best, err
 	}
 
-	for left := w.style.tries; left > 0; left-- {
-		t, err := w.tryVariation(m, base, best, goal)
+	for left := w.profile.maxTries; left > 0; left-- {
+		t, err := w.tryMutation(m, base, best, blocked)
 		if err != nil {
 			return t, err
 		}
@@ -100,68 +108,70 @@ func (w *walker) vary(m *runner.Method, first *draft, goal *history) (best tried
 		}
 		d.learnLinks(w.history, !t.failed)
 
-		// A success with a tiny amount leads nowhere, so it is mostly undone. But vary must have a call to return.
+		// A success with a tiny amount leads nowhere, so it is mostly undone, unless there would be no call to return.
 		canUndo := best.call != nil || left > 1
-		if !t.failed && d.isTrifling() && canUndo && g.WithProbability(70) {
-			d.record(g.valuer, false)
+		if !t.failed && d.hasTinyAmount() && canUndo && g.WithProbability(70) {
+			d.record(g.valueGenerator, false)
 			if err := w.undo(); err != nil {
 				return t, err
 			}
 			continue
 		}
 
-		// While a method seldom succeeds, reaching its latest check is the only progress that slots can learn from.
+		// While a method seldom succeeds, reaching its deepest check is the only progress to learn from.
 		atFrontier := t.failed && t.outcome.isFrontier() && t.outcome.hits < 500
-		d.record(g.valuer, !t.failed && !d.isTrifling() || atFrontier)
-		advanced := best.call != nil && (!t.failed || t.outcome.beyond(best.outcome))
+		d.record(g.valueGenerator, !t.failed && !d.hasTinyAmount() || atFrontier)
+		advanced := best.call != nil && (!t.failed || t.outcome.isBeyond(best.outcome))
 		if best.call != nil {
-			best.outcome.escapes.add(advanced)
+			best.outcome.passRate.add(advanced)
 		}
 		if !t.failed {
 			return t, nil
 		}
 
+		// Getting past an error earns a new set of tries.
 		if advanced {
-			left = w.style.tries + 1
+			left = w.profile.maxTries + 1
 		}
 		asClose := t.outcome == best.outcome && t.closeness >= best.closeness
 		if best.call == nil || advanced || asClose && !d.SameCall(&best.call.Step) {
 			best = t
 		}
 
-		if g.Float64() > 0.2+6*best.outcome.escapes.estimate() {
+		if g.Float64() > 0.2+6*best.outcome.passRate.estimate() {
 			break // other arguments seldom avoid this error
 		}
 		base = best.call
 		if g.WithProbability(30) {
 			base = nil
 		}
-		if w.Work > w.until {
+		if w.Work > w.workDeadline {
 			return best, runner.ErrCutShort
 		}
 	}
 	return best, nil
 }
 
-// tryVariation tries a call of m: one that a heuristic derives from the failed call best, a variation of base, or a new
-// call. It returns best if it generates the same call again.
-func (w *walker) tryVariation(m *runner.Method, base *draft, best tried, goal *history) (_ tried, err error) {
+// tryMutation tries a call of m: a call that a heuristic derives from the failed call best, a mutation of base, or a
+// new call. It returns best if it generates the same call again.
+func (w *walker) tryMutation(m *runner.Method, base *callDraft, best tryResult,
+	blocked *history) (_ tryResult, err error) {
 	if best.call != nil {
-		tn := &turn{last: best}
-		if done, err := w.consult(stageRefused, tn); done || err != nil {
-			return tn.last, err
+		sc := &stageContext{last: best}
+		if done, err := w.runHeuristics(stageRefused, sc); done || err != nil {
+			return sc.last, err
 		}
 	}
 
-	var example, d *draft
+	var example, d *callDraft
 	examples := w.methods[m.Center].examples
-	if base == nil && len(examples) > 0 && w.generator.WithProbability(w.style.copies) {
+	if base == nil && len(examples) > 0 && w.generator.WithProbability(w.profile.examplePercent) {
 		example = generate.Pick(w.generator, examples)
 	}
-	if example != nil && example.target == m { // the methods of created canisters share records
-		d, err = w.drafts.adapted(example, goal)
+	if example != nil && example.target == m { // the methods of created canisters share their methodStats
+		d, err = w.drafts.adapted(example, blocked)
 	} else {
-		d, err = w.drafts.newDraft(m, base, goal)
+		d, err = w.drafts.newDraft(m, base, blocked)
 	}
 
 	if err != nil || best.call != nil && d.SameCall(&best.call.Step) {
@@ -171,40 +181,40 @@ func (w *walker) tryVariation(m *runner.Method, base *draft, best tried, goal *h
 }
 
 // try makes the call d. If that fails, try goes back to the state w.pinned.
-func (w *walker) try(d *draft) (tried, error) {
+func (w *walker) try(d *callDraft) (tryResult, error) {
 	c := w.coverage
 	c.tracing = true
 	c.comparisons = c.comparisons[:0]
-	w.checksFrom = 0
+	w.invariantsFrom = 0
 	failed, err := w.send(d)
 	if err != nil {
-		return tried{failed: failed}, err
+		return tryResult{failed: failed}, err
 	}
 
 	result := &w.Watch.Result
-	tn := &turn{last: tried{call: d, reply: result.Reply, failed: failed, path: c.path}}
-	tn.last.outcome = w.milestones.outcomeOf(d.target, result, failed)
-	if _, err := w.consult(stageTried, tn); err != nil || !failed {
-		return tn.last, err
+	sc := &stageContext{last: tryResult{call: d, reply: result.Reply, failed: failed, path: c.path}}
+	sc.last.outcome = w.milestones.outcomeOf(d.target, result, failed)
+	if _, err := w.runHeuristics(stageTried, sc); err != nil || !failed {
+		return sc.last, err
 	}
 
 	// Undo first: an error's milestone keeps the state in which the call fails, not the state after it.
-	t := tn.last
+	t := sc.last
 	w.drafts.refusal = t.reply
-	if err = w.undo(); err == nil && w.milestones.reachError(t) {
+	if err = w.undo(); err == nil && w.milestones.recordErrorHit(t) {
 		t.outcome.call = d
 	}
 	return t, err
 }
 
-// extend adds a successful call to the history.
-func (w *walker) extend(t tried) {
+// addToHistory adds a successful call to the history.
+func (w *walker) addToHistory(t tryResult) {
 	w.history = &history{
 		call:      t.call,
 		facts:     t.call.placedFacts(w.Stats.Messages, w.ReplyFacts(t.reply)),
-		gaps:      t.gaps,
+		distances: t.distances,
 		path:      t.path,
-		situation: w.successRates.afterCall(t),
+		state:     w.successRates.afterCall(t),
 		trace:     w.Trace,
 		older:     w.history,
 		length:    w.history.len() + 1,
@@ -212,8 +222,8 @@ func (w *walker) extend(t tried) {
 }
 
 // succeeded adds a successful call to the history, learns from it, and counts its milestones.
-func (w *walker) succeeded(t tried) error {
-	w.extend(t)
+func (w *walker) succeeded(t tryResult) error {
+	w.addToHistory(t)
 
 	record := &w.methods[t.call.target.Center]
 	if record.depth == 0 || w.history.length < record.depth {
@@ -230,18 +240,19 @@ func (w *walker) succeeded(t tried) error {
 		}
 	}
 
-	w.milestones.reach(t.outcome)
-	_, err := w.consult(stageRecorded, &turn{last: t})
+	w.milestones.recordHit(t.outcome)
+	_, err := w.runHeuristics(stageRecorded, &stageContext{last: t})
 	return err
 }
 
 // play makes the move d as it is, and reports whether it succeeded.
-func (w *walker) play(d *draft) (bool, error) { return w.playMove(d, false) }
+func (w *walker) play(d *callDraft) (bool, error) { return w.playMove(d, false) }
 
-// playMove is like play. If greedy is set, it raises an amount of the call to its limit, and counts that as a new call.
-func (w *walker) playMove(d *draft, greedy bool) (bool, error) {
-	if d.target == w.event {
-		return true, w.happen(d.Step)
+// playMove is like play. If greedy is set, it raises an amount of the call to its limit, and counts the result as a new
+// call and not as a replayed one.
+func (w *walker) playMove(d *callDraft, greedy bool) (bool, error) {
+	if d.target == w.eventMethod {
+		return true, w.applyEvent(d.Step)
 	}
 
 	defer func(was bool) { w.replaying = was }(w.replaying)

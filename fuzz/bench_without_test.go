@@ -121,7 +121,7 @@ func (e *experiment) run(t testing.TB, seed uint64, without string) trial {
 	work := func() uint64 { return w.Work + w.bursts.Work }
 	w.Ended = func() bool {
 		if work() >= e.maxWork {
-			s.limit.Store(0)
+			s.stepLimit.Store(0)
 		}
 		return w.sequenceEnded()
 	}
@@ -190,8 +190,9 @@ func partName(part any) string { return reflect.Indirect(reflect.ValueOf(part)).
 
 func switchOff(w *worker, parts []string) {
 	isOff := func(part any) bool { return slices.Contains(parts, partName(part)) }
-	w.strategies = slices.DeleteFunc(w.strategies, func(s *scheduled) bool { return isOff(s.strategy) })
-	w.walker.heuristics = slices.DeleteFunc(w.walker.heuristics, func(h staged) bool { return isOff(h.heuristic) })
+	w.strategies = slices.DeleteFunc(w.strategies, func(s *scheduledStrategy) bool { return isOff(s.strategy) })
+	w.walker.heuristics = slices.DeleteFunc(w.walker.heuristics,
+		func(h stagedHeuristic) bool { return isOff(h.heuristic) })
 	if isOff(w.bursts) {
 		w.bursts.apps = nil
 	}

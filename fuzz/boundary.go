@@ -12,8 +12,9 @@ import (
 )
 
 // A boundary is a value of an integer, or of the time, at which a comparison in the application changes its result: a
-// minimum deposit, a whole balance, a deadline. Two runs with different values show how the operands move, and the
-// secant through them gives the boundary. That is exact for the linear arithmetic of most business logic.
+// minimum deposit, a whole balance, a deadline. Walks (see walk.go) find boundaries by the secant method: two runs with
+// different values show how the operands move, and the line through them gives the boundary. That is exact for the
+// linear arithmetic of most business logic.
 
 // boundaryFinder measures boundaries for the heuristics that need them.
 type boundaryFinder struct {
@@ -22,8 +23,9 @@ type boundaryFinder struct {
 	before, after []program.Comparison
 }
 
-// comparisonsOf makes the call d and undoes it. It appends the comparisons that the call executed to list.
-func (f *boundaryFinder) comparisonsOf(list []program.Comparison, d *draft) (_ []program.Comparison, err error) {
+// comparisonsOf makes the call d, and undoes it by restoring w.pinned. It appends the comparisons that the call
+// executed to list.
+func (f *boundaryFinder) comparisonsOf(list []program.Comparison, d *callDraft) (_ []program.Comparison, err error) {
 	w := f.w
 	c := w.coverage
 	c.tracing, c.comparisons = true, c.comparisons[:0]
@@ -35,21 +37,22 @@ func (f *boundaryFinder) comparisonsOf(list []program.Comparison, d *draft) (_ [
 	return list, err
 }
 
-// secants returns the distances from a value to its boundaries, in the order of the comparisons. first and second
-// are the comparisons with that value, and with delta more. Each distance is rounded towards 0.
+// secants returns the distances from a value to its boundaries, in the order of the comparisons. first has the
+// comparisons of a run with that value, and second those of a run with delta added to it. Each distance is rounded
+// towards 0.
 func secants(first, second []program.Comparison, delta *big.Int) (distances []*big.Int) {
-	gap := func(c program.Comparison) *big.Int {
+	difference := func(c program.Comparison) *big.Int {
 		if c.Wide {
 			return big.NewInt(int64(c.A - c.B))
 		}
 		return big.NewInt(int64(int32(c.A - c.B)))
 	}
-	pairUp(first, second, func(a, b program.Comparison) {
+	pairComparisons(first, second, func(a, b program.Comparison) {
 		// With a large delta, small operands are the bytes of an encoding.
 		if max(a.A, a.B, b.A, b.B) < 256 && delta.BitLen() > 8 || len(distances) >= 256 {
 			return
 		}
-		distance, slope := gap(a), gap(b)
+		distance, slope := difference(a), difference(b)
 		if slope.Sub(distance, slope).Sign() != 0 {
 			distances = append(distances, distance.Quo(distance.Mul(distance, delta), slope))
 		}
@@ -59,7 +62,7 @@ func secants(first, second []program.Comparison, delta *big.Int) (distances []*b
 
 // boundariesOf returns the distances from integer i of the call d to its boundaries (see secants). It moves the integer
 // a little in the given direction. It starts and ends in the state w.pinned.
-func (f *boundaryFinder) boundariesOf(d *draft, i, direction int) (_ []*big.Int, err error) {
+func (f *boundaryFinder) boundariesOf(d *callDraft, i, direction int) (_ []*big.Int, err error) {
 	n := d.integer(i)
 	delta := new(big.Int).Rsh(n, 5)
 	if delta.Sign() <= 0 {
@@ -68,26 +71,30 @@ func (f *boundaryFinder) boundariesOf(d *draft, i, direction int) (_ []*big.Int,
 	if direction < 0 && n.Sign() > 0 {
 		delta.Neg(delta)
 	}
+
 	if f.before, err = f.comparisonsOf(f.before[:0], d); err == nil {
 		f.after, err = f.comparisonsOf(f.after[:0], d.withInteger(i, n.Add(n, delta)))
 	}
+
 	// The greatest distances come from checks for overflow.
 	return slices.DeleteFunc(secants(f.before, f.after, delta), func(n *big.Int) bool { return n.BitLen() > 58 }), err
 }
 
-// lastOf returns one of the last elements of list, which is not empty. A refused call ends soon after the comparison
-// that refused it.
-func (f *boundaryFinder) lastOf(list []*big.Int) *big.Int {
+// pickLate returns one of the last distances in list, which is not empty. They matter most, since a refused call ends
+// soon after the comparison that refused it.
+func (f *boundaryFinder) pickLate(list []*big.Int) *big.Int {
 	w := f.w
 	list = slices.CompactFunc(list, func(a, b *big.Int) bool { return a.Cmp(b) == 0 })
 	return list[len(list)-min(generate.Pick(w.generator, []int{1, 1, 1, 1, 2, 3}), len(list))]
 }
 
-// waitFor waits until a boundary of the time in the failed call d, and reports whether there is one. It starts in the
-// state w.pinned.
-func (f *boundaryFinder) waitFor(d *draft) (_ bool, err error) {
+// waitFor waits until just after a time at which a comparison in the failed call d changes, and reports whether there
+// is such a time. It starts in the state w.pinned.
+func (f *boundaryFinder) waitFor(d *callDraft) (_ bool, err error) {
 	w := f.w
 	delta := generate.Pick(w.generator, []time.Duration{time.Minute, time.Hour, value.Day})
+
+	// Run the call now and after a trial wait. Undoing the second call undoes the wait too.
 	if f.before, err = f.comparisonsOf(f.before[:0], d); err == nil {
 		restore := w.setChecks(checkNothing)
 		err = w.step(sequence.Step{Action: sequence.Wait, Number: int64(delta)})
@@ -96,6 +103,7 @@ func (f *boundaryFinder) waitFor(d *draft) (_ bool, err error) {
 	if err == nil {
 		f.after, err = f.comparisonsOf(f.after[:0], d)
 	}
+
 	waits := slices.DeleteFunc(secants(f.before, f.after, big.NewInt(int64(delta))), func(n *big.Int) bool {
 		return n.Sign() < 0 || n.Cmp(big.NewInt(int64(4*366*value.Day))) > 0
 	})
@@ -103,17 +111,19 @@ func (f *boundaryFinder) waitFor(d *draft) (_ bool, err error) {
 		return false, err
 	}
 	more := generate.Pick(w.generator, []time.Duration{1, time.Second, time.Second, time.Minute})
-	return true, w.happen(sequence.Step{Action: sequence.Wait, Number: f.lastOf(waits).Int64() + int64(more)})
+	return true, w.applyEvent(sequence.Step{Action: sequence.Wait, Number: f.pickLate(waits).Int64() + int64(more)})
 }
 
-// nearestLimit returns the farthest value in the given direction with which integer i of the successful call d still
-// succeeds, if that is one of the nearest boundaries. Otherwise it returns nil. It starts and ends in the state
+// nearestLimit returns the farthest value in the given direction (1 or -1) with which integer i of the successful call
+// d still succeeds, if that is one of the nearest boundaries. Otherwise it returns nil. It starts and ends in the state
 // w.pinned.
-func (f *boundaryFinder) nearestLimit(d *draft, i, direction int) (*big.Int, error) {
+func (f *boundaryFinder) nearestLimit(d *callDraft, i, direction int) (*big.Int, error) {
 	distances, err := f.boundariesOf(d, i, -direction)
 	distances = slices.DeleteFunc(distances, func(n *big.Int) bool { return n.Sign() == -direction })
 	slices.SortFunc(distances, (*big.Int).CmpAbs)
 	distances = slices.CompactFunc(distances, func(a, b *big.Int) bool { return a.Cmp(b) == 0 })
+
+	// A boundary is the limit only if the call fails just beyond it.
 	passes := passesWith(f.w, d, i)
 	for _, n := range distances[:min(len(distances), 4)] {
 		ok, one := true, big.NewInt(int64(direction))
@@ -126,6 +136,7 @@ func (f *boundaryFinder) nearestLimit(d *draft, i, direction int) (*big.Int, err
 		if ok {
 			continue
 		}
+
 		// The comparison may be strict, and rounding may have moved the boundary.
 		for _, back := range []*big.Int{{}, one, new(big.Int).Mul(one, new(big.Int).Rsh(n, 6))} {
 			if ok, err := passes(n.Sub(n, back)); err != nil || ok {
@@ -137,24 +148,26 @@ func (f *boundaryFinder) nearestLimit(d *draft, i, direction int) (*big.Int, err
 	return nil, err
 }
 
-// checkPasser moves an integer of a failed call to a boundary or past it.
-type checkPasser struct {
-	// blame learns for each error which integer of a call causes it.
-	blame sideTable[milestone, slot]
+// boundarySolver is the heuristic that gets a failed call past a check, by moving one of its integers to a boundary or
+// beyond.
+type boundarySolver struct {
+	// culprits learns for each error which integer of a call causes it.
+	culprits sideTable[milestone, decisionPoint]
 }
 
-func (p *checkPasser) apply(w *walker, tn *turn) (_ bool, err error) {
-	failed := tn.last
-	if w.generator.Float64() >= min(0.02+p.blame.of(failed.outcome).total.estimate(), 0.6) {
+func (p *boundarySolver) apply(w *walker, sc *stageContext) (_ bool, err error) {
+	failed := sc.last
+	if w.generator.Float64() >= min(0.02+p.culprits.of(failed.outcome).total.estimate(), 0.6) {
 		return false, nil
 	}
-	tn.last, err = p.passCheck(w, failed)
-	return tn.last.call != failed.call, err
+	sc.last, err = p.passCheck(w, failed)
+	return sc.last.call != failed.call, err
 }
 
-// passCheck returns the result of the last call that it has tried in place of t, or t if there is nothing to try.
-func (p *checkPasser) passCheck(w *walker, t tried) (tried, error) {
-	g, blame := w.generator, p.blame.of(t.outcome)
+// passCheck tries up to three values for one integer of the failed call t, until the outcome changes. It returns the
+// result of the last call that it has tried, or t if there is nothing to try.
+func (p *boundarySolver) passCheck(w *walker, t tryResult) (tryResult, error) {
+	g, culprit := w.generator, p.culprits.of(t.outcome)
 	priors := make([]float64, len(t.call.decisions))
 	for i, c := range t.call.decisions {
 		if c.isInteger() {
@@ -165,10 +178,11 @@ func (p *checkPasser) passCheck(w *walker, t tried) (tried, error) {
 		return t, nil
 	}
 
-	i, next := blame.choose(g.valuer, priors), t
+	i, next := culprit.choose(g.valueGenerator, priors), t
 	distances, err := w.boundaries.boundariesOf(t.call, i, 1)
 	if err == nil && len(distances) > 0 {
-		distance, n := w.boundaries.lastOf(distances), t.call.integer(i)
+		// The candidates are the boundary, the value just past it, and a value well past it.
+		distance, n := w.boundaries.pickLate(distances), t.call.integer(i)
 		n.Add(n, distance)
 		past := new(big.Int).Add(n, big.NewInt(int64(distance.Sign()|1)))
 		candidates := []*big.Int{n, past, new(big.Int).Lsh(past, uint(g.LogUniform(1, 8)))}
@@ -188,7 +202,8 @@ func (p *checkPasser) passCheck(w *walker, t tried) (tried, error) {
 		return t, err
 	}
 
-	blame.record(g.valuer, i, nil, !next.failed && !next.call.isTrifling() || next.outcome.fuel > t.outcome.fuel &&
-		next.failed)
+	// Success counts, and so does an error that needs more fuel, which comes from a later check.
+	culprit.record(g.valueGenerator, i, nil,
+		!next.failed && !next.call.hasTinyAmount() || next.outcome.fuel > t.outcome.fuel && next.failed)
 	return next, nil
 }

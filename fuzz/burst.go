@@ -15,36 +15,40 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// bursts runs random updates of Go programs many times as fast as the strategies do (see runner.Burster). A burst that
-// stops or takes a new edge is replayed with worker.step. Only that replay can report a failure or extend the corpus.
+// bursts schedules a worker's bursts. A burst runs many random updates of a Go program in one transaction that is then
+// undone, many times as fast as ordinary steps (see runner.Burster). A burst that stops at a suspicious step or takes a
+// new edge is replayed with worker.step. Only that replay can report a failure or extend the corpus.
 //
 // Bursts are not one of the strategies. They have their own random numbers and their own count of work, so they change
 // the strategies' course only by what their replays find. burst_share.go decides how much work they get.
 type bursts struct {
 	*runner.Burster
 	w *worker
-	// apps are the Go programs that have updates to call, and updates holds those methods in the same order.
-	apps    []*runner.App
+	// apps are the Go programs that have updates to call.
+	apps []*runner.App
+	// updates holds the update methods of each element of apps.
 	updates [][]*runner.Method
 	// generator is made for the first burst, since many searches end before it.
-	generator *generator
-	weights   []int
+	generator *stepGenerator
+	// weights is a buffer for the weights of a burst's methods.
+	weights []int
 
 	// credit is the work that bursts may still take. It is negative after they have taken more.
 	credit int64
 	// overhead is the work of the replays and the restores, which the worker's total includes.
 	overhead uint64
-	// stops counts the bursts that have stopped, by runner.Burster.Stop.
+	// stops counts the bursts that have stopped early, by their reason (runner.Burster.Stop).
 	stops map[string]uint64
-	// taken has, for each module, the edges that bursts have taken. So an edge is new only once, even if the replay did
-	// not take it. tookNewEdge describes the last burst.
-	taken       map[*canister.Module][]bool
+	// taken has, for each module, the edges that bursts have taken. An edge is thus new only once, even if the replay
+	// did not take it.
+	taken map[*canister.Module][]bool
+	// tookNewEdge is set if the last burst took an edge that was new to both the bursts and the worker.
 	tookNewEdge bool
 }
 
 func newBursts(w *worker) *bursts {
 	b := &bursts{Burster: w.NewBurster(), w: w, stops: map[string]uint64{}, taken: map[*canister.Module][]bool{}}
-	if !w.saves() || w.search.options.Without.Has(TechniqueBursts) {
+	if !w.savesStates() || w.search.options.Without.Has(TechniqueBursts) {
 		return b
 	}
 
@@ -63,8 +67,9 @@ func hasBursts(a *runner.App) bool {
 	return a.IsGoPackage() && bytes.Contains(a.Wasm, []byte(metadata.BurstExport))
 }
 
-// follow runs the bursts that a strategy's sequence of the given work has earned.
-func (b *bursts) follow(work uint64) error {
+// afterSequence credits bursts with their share of the work of a strategy's sequence, and runs them while credit is
+// left.
+func (b *bursts) afterSequence(work uint64) error {
 	w := b.w
 	if len(b.apps) == 0 {
 		return nil
@@ -83,13 +88,15 @@ func (b *bursts) follow(work uint64) error {
 }
 
 const (
-	// A burst has between leastBurst and mostBurst steps. Beyond leastBurst, it ends once it has taken the work
-	// usualBurst, so that large states do not slow it down. It always ends after the work slowBurst.
-	leastBurst = 32
-	mostBurst  = 512
-	usualBurst = 5_000_000
-	slowBurst  = shortWork / 4
-	// seriesLength is the number of bursts that start at one state. Restoring another costs as much as dozens of steps.
+	// minBurstSteps and maxBurstSteps bound the planned length of a burst.
+	minBurstSteps = 32
+	maxBurstSteps = 512
+	// usualBurstWork ends a burst that has had minBurstSteps, so that large states do not slow it down.
+	usualBurstWork = 5_000_000
+	// maxBurstWork ends any burst, and any series of bursts.
+	maxBurstWork = shortWork / 4
+	// seriesLength is the number of bursts that start at one state. Restoring another state costs as much as dozens of
+	// steps.
 	seriesLength = 16
 	// maxStops limits the size of bursts.stops.
 	maxStops = 1024
@@ -101,14 +108,15 @@ func (b *bursts) explore() error {
 	if b.generator == nil {
 		const stream = 1 << 32 // apart from those of all workers
 		random := rand.New(rand.NewPCG(w.search.options.Seed, stream+uint64(w.index)))
-		b.generator = &generator{valuer: newValuer(w.Runner, random), allCallers: w.generator.allCallers}
+		b.generator = &stepGenerator{valueGenerator: newValueGenerator(w.Runner, random),
+			allCallers: w.generator.allCallers}
 	}
 	if err := w.goTo(nil, b.pickStart()); err != nil {
 		return err
 	}
 
 	app := b.generator.IntN(len(b.apps))
-	for n, until := 0, b.Work+slowBurst; n < seriesLength && b.Work < until && !w.done(); n++ {
+	for n, until := 0, b.Work+maxBurstWork; n < seriesLength && b.Work < until && !w.done(); n++ {
 		if ok, err := b.Begin(b.apps[app]); !ok {
 			return err
 		}
@@ -122,12 +130,12 @@ func (b *bursts) explore() error {
 	return nil
 }
 
-// pickStart returns the initial state, or as often that of a corpus entry. It leaves out the large states that some
+// pickStart returns w.base, or as often the state of a corpus entry. It leaves out the large states that some
 // strategies build, whose invariants are slow.
 func (b *bursts) pickStart() *runner.State {
 	w, g := b.w, b.generator
 	if len(w.corpus) > 0 && g.WithProbability(50) {
-		if e := generate.Pick(g, w.corpus); e.after != nil && w.lengthOf(e.trace) <= mostBurst {
+		if e := generate.Pick(g, w.corpus); e.after != nil && w.lengthOf(e.trace) <= maxBurstSteps {
 			return e.after
 		}
 	}
@@ -146,13 +154,13 @@ func (b *bursts) generate(updates []*runner.Method) (err error) {
 		}
 	}
 
-	began, waits := b.Work, g.choices[chooseWait]
-	for n := range g.LogUniform(leastBurst, mostBurst) {
-		isLong := b.Work > began+slowBurst || n >= leastBurst && b.Work > began+usualBurst
+	began, waits := b.Work, g.kindWeights[chooseWait]
+	for n := range g.LogUniform(minBurstSteps, maxBurstSteps) {
+		isLong := b.Work > began+maxBurstWork || n >= minBurstSteps && b.Work > began+usualBurstWork
 		if err != nil || b.Stop != "" || isLong {
 			break
 		}
-		if g.IntN(g.choices[chooseCall]+waits) < waits {
+		if g.IntN(g.kindWeights[chooseCall]+waits) < waits {
 			err = b.Wait(g.wait())
 			continue
 		}
@@ -168,8 +176,9 @@ func (b *bursts) generate(updates []*runner.Method) (err error) {
 	return err
 }
 
-// countStop counts the stop of the last burst, if any, and reports whether it is due for a replay. That is the first,
-// second, fourth, eighth of its kind, and so on: a panic may be a known warning, and a failure may not repeat.
+// countStop counts the reason for which the last burst stopped, if it did, and reports whether the burst is due for a
+// replay. Only the first, second, fourth, eighth and so on with one reason are: a panic may be a known warning, and a
+// failure may not repeat.
 func (b *bursts) countStop() (isDue bool) {
 	if b.Stop == "" {
 		return false

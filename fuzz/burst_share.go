@@ -1,17 +1,19 @@
 package fuzz
 
-// The share of bursts is their work as a percentage of the strategies' work.
+// This file decides how much work a worker spends on bursts: fast batches of random updates (see burst.go). Their share
+// is their work as a percentage of the strategies' work. Work is an estimate of CPU time, in units of fuel.
 const (
-	// leastShare is the share of bursts that show no advantage, and mostShare that of the most useful ones.
-	leastShare = 5
-	mostShare  = 400
-	// countedShare replaces mostShare in a search with Options.Steps. Bursts come on top of those steps, so they make
+	// minBurstShare is the share of bursts that show no advantage.
+	minBurstShare = 5
+	// maxBurstShare is the share of the most useful bursts.
+	maxBurstShare = 400
+	// maxShareWithSteps caps the share in a search with Options.Steps. Bursts come on top of those steps, so they make
 	// such a search longer.
-	countedShare = 25
+	maxShareWithSteps = 25
 
-	// burstsBegin is the work that the strategies have to themselves. Until then, most bursts would take a new edge and
-	// need a replay.
-	burstsBegin = 3 * stallWork
+	// workBeforeBursts is the work that the strategies have to themselves. Until then, most bursts would take a new
+	// edge and need a replay.
+	workBeforeBursts = 3 * stallWork
 	// fullSuccess is the percentage of successful calls from which an update does not lower the share.
 	fullSuccess = 10
 	// fullSpeedup is how many times as fast as the strategies bursts must be for their full share.
@@ -22,13 +24,13 @@ const (
 // things hold: the strategies find no new edges, random calls of every update succeed, and bursts are much faster.
 func (b *bursts) share() uint64 {
 	w := b.w
-	if w.Work < burstsBegin {
+	if w.Work < workBeforeBursts {
 		return 0
 	}
 
-	share := uint64(mostShare)
-	share = scaled(share, w.Work-w.lastEdge, stallWork)
-	share = scaled(share, b.leastSuccess(), fullSuccess)
+	share := uint64(maxBurstShare)
+	share = scaled(share, w.Work-w.workAtLastEdge, stallWork)
+	share = scaled(share, b.lowestSuccessPercent(), fullSuccess)
 
 	// The speedup is in tenths. At 1, bursts gain nothing.
 	ordinaryStep, burstStep := w.Work/(w.Executed+1), (b.Work+b.overhead)/(b.Executed+1)
@@ -36,17 +38,17 @@ func (b *bursts) share() uint64 {
 	share = scaled(share, max(speedup, 10)-10, 10*(fullSpeedup-1))
 
 	if w.search.options.Steps > 0 {
-		share = min(share, countedShare)
+		share = min(share, maxShareWithSteps)
 	}
-	return max(share, leastShare)
+	return max(share, minBurstShare)
 }
 
 // scaled returns n times part/whole, and at most n.
 func scaled(n, part, whole uint64) uint64 { return n * min(part, whole) / whole }
 
-// leastSuccess returns the percentage of successful calls in bursts, for the update with the lowest. It leaves out the
-// methods that send invalid commands.
-func (b *bursts) leastSuccess() uint64 {
+// lowestSuccessPercent returns the lowest percentage of successful calls that any update has in bursts. It leaves out
+// the methods that send invalid commands.
+func (b *bursts) lowestSuccessPercent() uint64 {
 	least := uint64(100)
 	for _, updates := range b.updates {
 		for _, m := range updates {
@@ -58,7 +60,8 @@ func (b *bursts) leastSuccess() uint64 {
 	return least
 }
 
-// countedSteps returns the steps that the search reports. With Options.Steps, that is the number asked for.
+// countedSteps returns the steps that the search reports. It includes the steps of bursts, except with Options.Steps,
+// where the total should be the number that the user asked for.
 func (w *worker) countedSteps() uint64 {
 	if w.search.options.Steps > 0 {
 		return w.Executed

@@ -60,7 +60,7 @@ func (p burstProgram) worker(t *testing.T, mode int, methods ...string) *worker 
 	t.Cleanup(func() { succeeds(t, s.close()) })
 	succeeds(t, s.startWorkers())
 
-	s.workers[0].until = 1 << 62
+	s.workers[0].workDeadline = 1 << 62
 	return s.workers[0]
 }
 
@@ -128,7 +128,8 @@ func TestBursts(t *testing.T) {
 
 func (p burstProgram) testAgreement(t *testing.T) {
 	w := p.worker(t, modeCorrect, "push", "pop", "nothing", "echo", "sum", "untyped", "signal", "stamp")
-	g := &generator{valuer: newValuer(w.Runner, rand.New(rand.NewPCG(1, 2))), allCallers: w.generator.allCallers}
+	g := &stepGenerator{valueGenerator: newValueGenerator(w.Runner, rand.New(rand.NewPCG(1, 2))),
+		allCallers: w.generator.allCallers}
 	methods := w.Apps[0].Last.Methods
 
 	// Each burst starts where the last replay has ended.
@@ -216,7 +217,7 @@ func (p burstProgram) testReferences(t *testing.T) {
 // runBursts runs only bursts and their replays, with the given work.
 func runBursts(t *testing.T, w *worker, work int64) {
 	w.bursts.credit = work
-	succeeds(t, w.bursts.follow(0))
+	succeeds(t, w.bursts.afterSequence(0))
 }
 
 func (p burstProgram) testViolations(t *testing.T) {
@@ -274,17 +275,17 @@ func TestShareOfBursts(t *testing.T) {
 		edit func(*situation)
 		want uint64
 	}{
-		"useful":                   {edit: func(*situation) {}, want: mostShare},
-		"too early":                {edit: func(s *situation) { s.work = burstsBegin - 1 }, want: 0},
-		"new edges":                {edit: func(s *situation) { s.sinceEdge = stallWork / 4 }, want: mostShare / 4},
-		"an update never succeeds": {edit: func(s *situation) { s.succeeded = 0 }, want: leastShare},
-		"the program is slow":      {edit: func(s *situation) { s.burstStep = 99_000 }, want: leastShare},
-		"the steps are counted":    {edit: func(s *situation) { s.steps = 1 << 30 }, want: countedShare},
+		"useful":                   {edit: func(*situation) {}, want: maxBurstShare},
+		"too early":                {edit: func(s *situation) { s.work = workBeforeBursts - 1 }, want: 0},
+		"new edges":                {edit: func(s *situation) { s.sinceEdge = stallWork / 4 }, want: maxBurstShare / 4},
+		"an update never succeeds": {edit: func(s *situation) { s.succeeded = 0 }, want: minBurstShare},
+		"the program is slow":      {edit: func(s *situation) { s.burstStep = 99_000 }, want: minBurstShare},
+		"the steps are counted":    {edit: func(s *situation) { s.steps = 1 << 30 }, want: maxShareWithSteps},
 	} {
-		s := situation{work: 10 * burstsBegin, sinceEdge: stallWork, succeeded: 500, burstStep: 10_000}
+		s := situation{work: 10 * workBeforeBursts, sinceEdge: stallWork, succeeded: 500, burstStep: 10_000}
 		c.edit(&s)
 
-		w := &worker{Runner: &runner.Runner{Executed: s.work / 100_000}, lastEdge: s.work - s.sinceEdge,
+		w := &worker{Runner: &runner.Runner{Executed: s.work / 100_000}, workAtLastEdge: s.work - s.sinceEdge,
 			search: &search{options: Options{Steps: s.steps}}}
 		w.Work = s.work
 		b := &bursts{w: w, updates: [][]*runner.Method{{{Center: 0}, {Center: 1}}},

@@ -12,25 +12,28 @@ import (
 
 // One call often enables the next: a withdrawal frees the tokens for a transfer, and the transfer lets its recipient
 // stake them. A chain is a sequence of calls in which each succeeds only because of the one before it. It passes one
-// amount on, from user to user. Few calls qualify, so chains can be searched depth first.
+// amount on, from user to user. Few calls qualify, so a walk (see walk.go) can search chains depth first.
 
-// maxChainLength limits the calls of a chain, and chainWidth the methods that are tried after each.
 const (
+	// maxChainLength limits the calls of a chain.
 	maxChainLength = 5
-	chainWidth     = 4
+	// chainWidth limits the methods that are tried after each call.
+	chainWidth = 4
 )
 
-// chains searches chains from a gap, since an amount that is used again may close it.
-type chains struct {
-	// enables learns for each cost center which methods succeed only because of a call of its method.
-	enables []*slot
+// chainSearch is the heuristic that searches chains from a state in which two amounts that a property compares are
+// close (a milestone of kindDistance). An amount that is used again may make one overtake the other.
+type chainSearch struct {
+	// enables is indexed by a method's cost center, and learns which updates succeed only because of a call of that
+	// method.
+	enables []*decisionPoint
 	// favored, if not nil, is the method that reached the milestone. It is tried first after each call.
 	favored *runner.Method
 }
 
-func (c *chains) apply(w *walker, tn *turn) (bool, error) {
-	m := tn.from
-	if m.failed || m.peak <= 0 || !w.generator.WithProbability(60) {
+func (c *chainSearch) apply(w *walker, sc *stageContext) (bool, error) {
+	m := sc.from
+	if m.failed || m.bestCloseness <= 0 || !w.generator.WithProbability(60) {
 		return false, nil
 	}
 
@@ -38,8 +41,10 @@ func (c *chains) apply(w *walker, tn *turn) (bool, error) {
 	if m.history != nil {
 		c.favored = m.history.call.target
 	}
+
+	// n is the number of searches. Amounts that are not yet equal get more.
 	n := 1
-	if m.peak < 1 {
+	if m.bestCloseness < 1 {
 		n = 4
 	}
 
@@ -56,35 +61,36 @@ func (c *chains) apply(w *walker, tn *turn) (bool, error) {
 }
 
 // chain makes a call with the greatest amount that it can, and searches the chains that begin with it.
-func (c *chains) chain(w *walker) error {
+func (c *chainSearch) chain(w *walker) error {
 	g, before, start := w.generator, new(w.Save()), w.history
 	defer w.hold(before)()
-	defer func(was style) { w.style = was }(w.style)
-	w.style.extremes = 100
-	w.style.overlaps = 0
-	w.style.keptFailures = 0
+	defer func(was walkProfile) { w.profile = was }(w.profile)
+	w.profile.limitPercent = 100
+	w.profile.overlapPercent = 0
+	w.profile.keepFailurePercent = 0
 
+	// The first call prefers the methods that have often enabled others.
 	priors := provenUpdates(w)
 	for i, m := range w.updates {
 		priors[i] *= c.enablesOf(m).total.estimate()
 	}
 	for left := chainWidth; left > 0 && w.history == start && slices.Max(priors) > 0; left-- {
-		i := new(slot).choose(g.valuer, priors)
+		i := new(decisionPoint).choose(g.valueGenerator, priors)
 		priors[i] /= 4
-		if _, err := w.attempt(request{method: w.updates[i]}); err != nil {
+		if _, err := w.attempt(attemptRequest{method: w.updates[i]}); err != nil {
 			return err
 		}
 	}
 	if w.history == start {
 		return nil
 	}
-	return c.follow(w, before, maxChainLength-1, new(g.LogUniform(4, 16)))
+	return c.extend(w, before, maxChainLength-1, new(g.LogUniform(4, 16)))
 }
 
 // enablesOf returns what is known of the methods that m enables.
-func (c *chains) enablesOf(m *runner.Method) *slot {
+func (c *chainSearch) enablesOf(m *runner.Method) *decisionPoint {
 	for len(c.enables) <= m.Center {
-		c.enables = append(c.enables, new(slot))
+		c.enables = append(c.enables, new(decisionPoint))
 	}
 	return c.enables[m.Center]
 }
@@ -100,9 +106,10 @@ func provenUpdates(w *walker) []float64 {
 	return priors
 }
 
-// follow searches the chains of up to length calls that continue the newest move, which was made in the state before.
-// It ends after *left successful calls. Each method learns which others it enables.
-func (c *chains) follow(w *walker, before *runner.State, length int, left *int) error {
+// extend searches the chains of up to length calls that continue the newest move. before is the state before that move.
+// *left counts down the successful calls that the whole search may still make. Each method learns which others it
+// enables.
+func (c *chainSearch) extend(w *walker, before *runner.State, length int, left *int) error {
 	here, h, priors := new(w.Save()), w.history, provenUpdates(w)
 	defer w.hold(here)()
 
@@ -113,15 +120,17 @@ func (c *chains) follow(w *walker, before *runner.State, length int, left *int) 
 				return err
 			}
 		}
-		i := enables.choose(w.generator.valuer, priors)
+
+		i := enables.choose(w.generator.valueGenerator, priors)
 		if j := slices.Index(w.updates, c.favored); j >= 0 && priors[j] > 0 {
 			i = j
 		}
 		priors[i] = 0
+
 		ok, err := playEnabled(w, w.updates[i], before, here)
-		if enables.record(w.generator.valuer, i, nil, ok); ok && err == nil {
+		if enables.record(w.generator.valueGenerator, i, nil, ok); ok && err == nil {
 			*left--
-			err = c.follow(w, here, length-1, left)
+			err = c.extend(w, here, length-1, left)
 		}
 		if err != nil {
 			return err
@@ -130,8 +139,8 @@ func (c *chains) follow(w *walker, before *runner.State, length int, left *int) 
 	return nil
 }
 
-// playEnabled makes a call of m that continues the newest move, if that call fails in the state before the move and
-// succeeds in the current state, here. It reports whether it did.
+// playEnabled makes a call of m that continues the newest move, and reports whether that move has enabled it: the call
+// succeeds in the current state, here, and fails in the state before the move.
 func playEnabled(w *walker, m *runner.Method, before, here *runner.State) (bool, error) {
 	d, err := continuation(w, m)
 	if err != nil {
@@ -146,6 +155,7 @@ func playEnabled(w *walker, m *runner.Method, before, here *runner.State) (bool,
 		return false, err
 	}
 
+	// Run the same call without the earlier move, and then come back.
 	after, failed := new(w.Save()), false
 	defer w.hold(after)()
 	if err = w.goTo(before.Trace, before); err == nil {
@@ -159,8 +169,9 @@ func playEnabled(w *walker, m *runner.Method, before, here *runner.State) (bool,
 
 // continuation returns a call of m that passes on the amount of the newest move. Its caller is the user that the move
 // named, or else the move's caller.
-func continuation(w *walker, m *runner.Method) (d *draft, err error) {
+func continuation(w *walker, m *runner.Method) (d *callDraft, err error) {
 	g, last := w.generator, w.history.call
+	// Decision 0 is the caller. amount is the index of the decision whose value is passed on, or -1.
 	holder, amount := last.Caller, -1
 	for i, c := range last.decisions {
 		if i > 0 && c.class == value.Principal && w.generator.isUser(c.encoded) {
@@ -169,14 +180,16 @@ func continuation(w *walker, m *runner.Method) (d *draft, err error) {
 			amount = i
 		}
 	}
+
 	if examples := w.methods[m.Center].examples; len(examples) > 0 {
 		d, err = w.drafts.adapted(generate.Pick(g, examples), nil)
 	} else {
 		d, err = w.drafts.newDraft(m, nil, nil)
 	}
-	if err != nil || d.Cycles > 0 && !sequence.IsCanister(holder) {
+	if err != nil || d.Cycles > 0 && !sequence.IsCanister(holder) { // only a canister can attach cycles
 		return d, err
 	}
+
 	for i, c := range d.decisions {
 		switch {
 		case i == 0:

@@ -36,21 +36,21 @@ user2 calls app.vote (record { proposal = 0; choice = variant { Yes } })
 user3 calls app.vote (record { proposal = 0; choice = variant { No } })`))
 	check(err)
 	w := newTestWorker(t, target, true).walker
-	w.Ended, w.until = nil, 1<<62
+	w.Ended, w.workDeadline = nil, 1<<62
 	for w.Executed < 10_000 { // learn how to call each method
 		check(w.walk())
 	}
-	check(w.rewind(nil))
+	check(w.replayTo(nil))
 	for _, s := range voted.Steps {
-		if ok, err := w.play(&draft{Step: s, target: w.methodOf(&s)}); err != nil || !ok {
+		if ok, err := w.play(&callDraft{Step: s, target: w.methodOf(&s)}); err != nil || !ok {
 			t.Fatalf("%s: success %v, error %v", s.Method, ok, err)
 		}
 	}
 	start, moves := new(w.Save()), w.history
 	defer w.hold(start)()
-	var search chains
+	var search chainSearch
 	for err == nil && w.Executed < 100_000 {
-		newStyle(w)
+		newWalkProfile(w)
 		w.history, w.generator.Callers = moves, append(w.generator.Callers[:0], w.actors...)
 		check(w.goTo(start.Trace, start))
 		err = search.chain(w)

@@ -14,25 +14,27 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// translator sends some of a worker's calls in JSON, as the clients of a Go package do (see package clientjson). Most
-// stay in Candid, which is faster.
+// jsonTranslator sends some of a worker's calls in JSON, as the clients of a Go package do (see package clientjson), so
+// that the program's marshalers and unmarshalers are tested too. Most calls stay in Candid, which is faster.
 //
 // It has its own random numbers, so it has no effect on the search of a program to which JSON makes no difference.
-type translator struct {
+type jsonTranslator struct {
 	w *worker
-	// values and writer are nil for such a program.
-	values *valuer
+	// values and writer are nil if no method needs calls in JSON.
+	values *valueGenerator
 	writer *clientjson.Writer
 
-	// percent is the share of the current sequence's new calls that are translated. It is 0 for most sequences.
-	// freePercent is that for methods with free input, which may never succeed in Candid.
-	percent, freePercent int
+	// percent is the percentage of the current sequence's new calls that are translated. It is 0 for most sequences.
+	percent int
+	// freePercent replaces percent for methods that take JSON whose structure their Candid types do not show. Such a
+	// method may never succeed in Candid.
+	freePercent int
 	// unchecked has the corpus entries whose last call is still to be repeated in JSON.
-	unchecked []*entry
+	unchecked []*corpusEntry
 }
 
-func newTranslator(w *worker) *translator {
-	t := &translator{w: w}
+func newTranslator(w *worker) *jsonTranslator {
+	t := &jsonTranslator{w: w}
 	takesJSON := func(m *runner.Method) bool { return m.JSON != nil }
 	hasJSON := func(a *runner.App) bool {
 		return slices.ContainsFunc(slices.Concat(a.First.Methods, a.Last.Methods), takesJSON)
@@ -43,20 +45,20 @@ func newTranslator(w *worker) *translator {
 
 	const stream = 2 << 32 // apart from those of all workers and their bursts
 	random := rand.New(rand.NewPCG(w.search.options.Seed, stream+uint64(w.index)))
-	t.values = newValuer(w.Runner, random)
+	t.values = newValueGenerator(w.Runner, random)
 	t.values.NewMix()
 	t.writer = clientjson.NewWriter(random, scalars{t.values.Generator})
-	w.onNewEdge = append(w.onNewEdge, func(e *entry) {
-		if e.own == newEdge && e.beforeCall != nil {
+	w.onNewEdge = append(w.onNewEdge, func(e *corpusEntry) {
+		if e.userNovelty == newEdge && e.beforeCall != nil {
 			t.unchecked = append(t.unchecked, e)
 		}
 	})
 	return t
 }
 
-// explore runs one sequence of a strategy.
-func (t *translator) explore(s *scheduled) error {
-	if t.writer == nil || !s.inJSON {
+// explore runs one sequence of a strategy, and chooses how many of its calls are translated.
+func (t *jsonTranslator) explore(s *scheduledStrategy) error {
+	if t.writer == nil || !s.allowsJSON {
 		return s.explore(t.w)
 	}
 
@@ -70,8 +72,8 @@ func (t *translator) explore(s *scheduled) error {
 	return s.explore(t.w)
 }
 
-// apply is Runner.Apply for a worker. It repairs a generated argument, and may translate that of a new call.
-func (t *translator) apply(s sequence.Step) error {
+// apply wraps Runner.Apply. It repairs a generated argument, and may translate the argument of a new call to JSON.
+func (t *jsonTranslator) apply(s sequence.Step) error {
 	w := t.w
 	if t.writer == nil || s.Action != sequence.Call || w.seeding {
 		return t.applyOrTranslate(s)
@@ -96,16 +98,16 @@ func (t *translator) apply(s sequence.Step) error {
 		t.writer.Learn(w.Watch.Result.Status != fsm.StatusRejected)
 	}
 
-	// The edges of encoding/json would fill the corpus.
+	// Only the user's code counts as new coverage here. The edges of encoding/json would fill the corpus.
 	if s.Translated() != nil {
-		w.coverage.novelty = min(w.coverage.novelty, w.own.novelty)
+		w.coverage.novelty = min(w.coverage.novelty, w.userCoverage.novelty)
 	}
 	return err
 }
 
-// applyOrTranslate applies s. If the runner skips it for a refused value, it sends the call in JSON instead, since the
-// sequence may need its other values.
-func (t *translator) applyOrTranslate(s sequence.Step) error {
+// applyOrTranslate applies s. If the runner skips s for a value that an unmarshaler refuses, it sends the call in JSON
+// instead, since the sequence may need the call's other values.
+func (t *jsonTranslator) applyOrTranslate(s sequence.Step) error {
 	w := t.w
 	refused := w.Refused
 	err := w.Apply(s)
@@ -121,12 +123,13 @@ func (t *translator) applyOrTranslate(s sequence.Step) error {
 	if err = w.Apply(s); err == nil {
 		t.writer.Learn(w.Watch.Result.Status != fsm.StatusRejected)
 	}
-	w.coverage.novelty = min(w.coverage.novelty, w.own.novelty)
+	w.coverage.novelty = min(w.coverage.novelty, w.userCoverage.novelty)
 	return err
 }
 
-// translate gives s, which is a call of m, a new translation. It reports whether there is one.
-func (t *translator) translate(s *sequence.Step, m *runner.Method, vary bool) bool {
+// translate sets s.Translation to a JSON form of the argument, and reports whether there is one. s is a call of m. With
+// vary, the writer mostly changes something that only JSON can express.
+func (t *jsonTranslator) translate(s *sequence.Step, m *runner.Method, vary bool) bool {
 	t.values.Canister = m.Canister
 	a := m.Translate(t.writer, s.Arg, vary)
 	if a.JSON == nil || len(a.JSON) > generate.MaxBytes {
@@ -139,9 +142,9 @@ func (t *translator) translate(s *sequence.Step, m *runner.Method, vary bool) bo
 // variations is the number of varied translations of a call that has reached a new edge.
 const variations = 3
 
-// follow repeats in JSON each call that has reached a new edge of the user's code. So the result of a branch passes
-// through json.Marshal however seldom a strategy gets there.
-func (t *translator) follow() (err error) {
+// afterSequence repeats in JSON each call that has reached a new edge of the user's code. The result of every branch
+// thus passes through json.Marshal, however seldom a strategy gets there.
+func (t *jsonTranslator) afterSequence() (err error) {
 	w := t.w
 	for len(t.unchecked) > 0 && err == nil && !w.done() {
 		e := t.unchecked[0]
@@ -156,7 +159,8 @@ func (t *translator) follow() (err error) {
 	return err
 }
 
-func (t *translator) repeatLastCall(e *entry) error {
+// repeatLastCall makes the last call of e again in JSON: first in its plain form, and then in varied forms.
+func (t *jsonTranslator) repeatLastCall(e *corpusEntry) error {
 	w := t.w
 	w.pinned = e.beforeCall
 	for i := range 1 + variations {

@@ -9,6 +9,9 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 )
 
+// The search makes most calls in Candid, but a Go package's clients send JSON, so a counterexample in JSON is
+// preferred. This file has the short extra search with which package shrink tries to reproduce a violation that way.
+
 // jsonSearchWork limits the search for a counterexample in JSON, in units of fuel.
 const jsonSearchWork = 2_000_000_000
 
@@ -25,7 +28,8 @@ func (s *search) jsonSources(ctx context.Context, found *runner.Counterexample) 
 	}}
 }
 
-// searchInJSON searches for the failure of found, with all calls in JSON. It returns nil if that does not occur.
+// searchInJSON searches for the failure of the counterexample found, with all calls in JSON. small is the shrunk form
+// of found. It returns nil if the failure does not occur within jsonSearchWork.
 func (s *search) searchInJSON(ctx context.Context,
 	found, small *runner.Counterexample) (_ *runner.Counterexample, err error) {
 	w, err := s.newWorker(0)
@@ -35,13 +39,13 @@ func (s *search) searchInJSON(ctx context.Context,
 	defer func() { err = errors.Join(err, w.Close()) }()
 
 	w.Focus(found.Key)
-	w.Ended = func() bool { return ctx.Err() != nil || w.Work > w.until || w.Pages > w.firstPages+maxPages }
+	w.Ended = func() bool { return ctx.Err() != nil || w.Work > w.workDeadline || w.Pages > w.basePages+maxPages }
 	w.translator.percent, w.translator.freePercent = 100, 100
 
-	// Shrinking may have brought in the value, so the sequence as it was found comes first. The shrunk one leads to
-	// the state that matters, and has the steps of the workload that it needs.
+	// Shrinking may have brought in a value that no client can send in JSON, so the sequence as it was found comes
+	// first. The shrunk sequence leads to the state that matters, and has the steps of the workload that it needs.
 	for n := 0; w.Work < jsonSearchWork && ctx.Err() == nil; n++ {
-		w.until = w.Work + shortWork
+		w.workDeadline = w.Work + shortWork
 		w.generator.newProfile(0)
 		w.translator.values.NewMix()
 		switch {
@@ -64,7 +68,7 @@ func (s *search) searchInJSON(ctx context.Context,
 }
 
 // replay applies a sequence with its calls in JSON, and then a few generated steps.
-func (t *translator) replay(trace *sequence.Trace, vary bool) error {
+func (t *jsonTranslator) replay(trace *sequence.Trace, vary bool) error {
 	w := t.w
 	err := w.goTo(nil, w.base)
 	for _, s := range trace.Steps() {
@@ -78,5 +82,5 @@ func (t *translator) replay(trace *sequence.Trace, vary bool) error {
 	if err != nil {
 		return err
 	}
-	return w.finish(w.generator.LogUniform(1, 8))
+	return w.endSequence(w.generator.LogUniform(1, 8))
 }

@@ -14,23 +14,24 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// valuer extends a Generator by the values that only a search can know: those in the runner's state, and the round
-// constants of all modules.
-type valuer struct {
+// valueGenerator generates argument values. It extends a generate.Generator with the values in a runner's state, and
+// with the fuzzer's dictionary: the strings and round numbers in the modules under test.
+type valueGenerator struct {
 	*generate.Generator
 	r *runner.Runner
 	// words holds the short strings in each canister's data segments, by canister name.
 	words map[string][][]byte
-	// amounts and durations are the round constants of all modules (see value.RoundConstants).
-	amounts   []int64
+	// amounts are the constants of all modules that look like amounts (see value.RoundConstants).
+	amounts []int64
+	// durations are the constants of all modules that look like periods of time.
 	durations []time.Duration
-	// accepting caches the results of payable.
-	accepting map[*canister.Module]bool
+	// acceptsCycles caches the results of payable.
+	acceptsCycles map[*canister.Module]bool
 }
 
-// newValuer returns a valuer for a runner in its initial state.
-func newValuer(r *runner.Runner, random *rand.Rand) *valuer {
-	v := &valuer{r: r, words: map[string][][]byte{}, accepting: map[*canister.Module]bool{}}
+// newValueGenerator returns a valueGenerator for a runner in its initial state.
+func newValueGenerator(r *runner.Runner, random *rand.Rand) *valueGenerator {
+	v := &valueGenerator{r: r, words: map[string][][]byte{}, acceptsCycles: map[*canister.Module]bool{}}
 	env := generate.Environment{Messages: func() *value.List { return r.Values }, Now: r.Explorer.Time,
 		AnyCanister: v.canisterPrincipal}
 	for _, u := range r.Users {
@@ -56,17 +57,18 @@ func newValuer(r *runner.Runner, random *rand.Rand) *valuer {
 }
 
 // payable reports whether a module may accept cycles, that is, whether it names a system call that does.
-func (v *valuer) payable(m *canister.Module) bool {
-	accepts, known := v.accepting[m]
+func (v *valueGenerator) payable(m *canister.Module) bool {
+	accepts, known := v.acceptsCycles[m]
 	if !known {
 		accepts = bytes.Contains(m.Program.Binary, []byte("msg_cycles_accept"))
-		v.accepting[m] = accepts
+		v.acceptsCycles[m] = accepts
 	}
 	return accepts
 }
 
-// readConstants adds the constants and the short texts of m, the first module of the canister a.
-func (v *valuer) readConstants(a *runner.App, m *canister.Module) {
+// readConstants adds the constants and the short texts of the canister a to the dictionary. m is its first module.
+func (v *valueGenerator) readConstants(a *runner.App, m *canister.Module) {
+	// If a starts at an older release, the constants of the source come from the release under test.
 	tested := m.Program
 	if a.First != a.Last && bytes.Contains(a.Wasm, []byte(gobuild.Metadata)) {
 		config := canister.Config{Limits: canister.DefaultLimits(), Rules: fsm.NewestRules}
@@ -74,6 +76,7 @@ func (v *valuer) readConstants(a *runner.App, m *canister.Module) {
 			tested = p
 		}
 	}
+
 	source := gobuild.ConstantsOf(tested)
 	c := generate.Constants{SourceIntegers: source.Integers, SourceStrings: source.Strings, Words: wordsOf(m.Program)}
 	if m.Probes != nil {
@@ -84,7 +87,7 @@ func (v *valuer) readConstants(a *runner.App, m *canister.Module) {
 	}
 	v.SetConstants(a.Name, c)
 
-	// The strings in a Go binary have no separators, and most are those of the runtime.
+	// The strings in a Go binary have no separators, and most are the runtime's, so the source's strings replace them.
 	v.words[a.Name] = c.Words
 	if len(source.Strings) > 0 {
 		v.words[a.Name] = nil
@@ -93,7 +96,7 @@ func (v *valuer) readConstants(a *runner.App, m *canister.Module) {
 		v.words[a.Name] = append(v.words[a.Name], []byte(text))
 	}
 
-	// Most integers in a Go binary are addresses, so those of its source are preferred.
+	// Most integers in a Go binary are addresses, so the source's integers are preferred.
 	integers := c.SourceIntegers
 	if len(integers) == 0 {
 		integers = c.Integers

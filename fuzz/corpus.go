@@ -16,19 +16,20 @@ import (
 // maxCorpusSteps limits the length of a sequence that is saved to the corpus folder.
 const maxCorpusSteps = 2000
 
-// corpusFile is a file of the corpus folder.
+// corpusFile is a saved sequence in the corpus folder, which keeps seeds and regression tests between searches.
 type corpusFile struct {
 	path string
-	// saved is nil if the file does not fit the application.
+	// saved is the parsed sequence, or nil if the file does not fit the application.
 	saved *sequence.Sequence
-	// generated is set if a search has saved it for its coverage, and it was not edited or renamed.
+	// generated is set if a search has saved the file for its coverage, and the file was not edited or renamed since.
 	generated bool
-	// recorded is set for the log of a raft.FSM.
+	// recorded is set for a recorded log of a raft.FSM.
 	recorded bool
 
-	// unrunnable says why it cannot be judged, or is "". unreached is set if a check had no time left for it.
+	// unrunnable says why the file cannot be judged, or is "".
 	unrunnable string
-	unreached  bool
+	// unreached is set if a check ran out of time or work before the end of the file.
+	unreached bool
 }
 
 // readCorpus reads the corpus folder, if there is one, into s.files.
@@ -65,7 +66,8 @@ func (s *search) readCorpus() error {
 	return nil
 }
 
-// seeds returns the sequences that every worker runs first: the corpus folder's files, apart from the mixer's.
+// seeds returns the sequences that every worker runs first: the files of the corpus folder, except recorded logs, which
+// the mixer runs.
 func (s *search) seeds() (seeds [][]sequence.Step) {
 	for _, f := range s.files {
 		if f.saved != nil && !f.recorded {
@@ -82,12 +84,15 @@ func (s *search) saveCorpus() error {
 	if s.options.Corpus == "" {
 		return nil
 	}
+
 	mode := s.corpusMode()
 	for _, w := range s.workers {
-		entries := slices.DeleteFunc(slices.Clone(w.corpus), func(e *entry) bool {
+		entries := slices.DeleteFunc(slices.Clone(w.corpus), func(e *corpusEntry) bool {
 			return e.seeded || e.novelty != newEdge || e.trace.Len() > w.base.Trace.Len()+maxCorpusSteps
 		})
-		slices.SortStableFunc(entries, func(a, b *entry) int { return b.trace.Len() - a.trace.Len() })
+
+		// The longest sequences come first, so that their prefixes are marked as written.
+		slices.SortStableFunc(entries, func(a, b *corpusEntry) int { return b.trace.Len() - a.trace.Len() })
 		written := map[*sequence.Trace]bool{}
 		for _, e := range entries {
 			if written[e.trace] {
@@ -96,6 +101,7 @@ func (s *search) saveCorpus() error {
 			for part := e.trace; part != nil; part = part.Before {
 				written[part] = true
 			}
+
 			text := t.Format(&sequence.Sequence{Steps: sequence.Renumbered(e.trace.Steps())}, nil)
 			path := filepath.Join(s.options.Corpus, sequence.GeneratedName(text))
 			if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
@@ -109,8 +115,8 @@ func (s *search) saveCorpus() error {
 	return nil
 }
 
-// samples returns the user's own sequences, and generated ones that together reach all code that the search has
-// reached. Of those, short ones come first.
+// samples returns the input of Target.FindDecoded: the user's own sequences, and generated sequences that together
+// reach all code that the search has reached. The generated sequences are sorted by length.
 func (s *search) samples() runner.Samples {
 	samples := runner.Samples{Given: [][]sequence.Step{s.workers[0].base.Trace.Steps()}}
 	for _, f := range slices.Concat(s.files, s.testLogs()) {
@@ -120,7 +126,7 @@ func (s *search) samples() runner.Samples {
 	}
 
 	for _, w := range s.workers {
-		samples.Generated = append(samples.Generated, w.latest, w.Trace) // without guidance there are no entries
+		samples.Generated = append(samples.Generated, w.latestFresh, w.Trace) // without guidance there are no entries
 		for _, e := range w.corpus {
 			samples.Generated = append(samples.Generated, e.trace)
 		}
@@ -129,63 +135,70 @@ func (s *search) samples() runner.Samples {
 	return samples
 }
 
-// entry is a sequence in the corpus. Its last step reached new coverage.
-type entry struct {
+// corpusEntry is a sequence in a worker's corpus. Its last step reached new coverage.
+type corpusEntry struct {
 	trace *sequence.Trace
-	// after is the saved state after the sequence, and beforeCall the one before its last call. Both are nil if the
-	// states were not saved, or were discarded to free memory.
-	after, beforeCall *runner.State
-	// novelty is that of all code, and own that of the user's own Go packages.
-	novelty, own novelty
-	// picks counts the results of pickEntry, and resumed the starts of the strategy typedCalls.
-	picks, resumed int
-	// variety is the number of different updates of Go packages that have succeeded in it.
+	// after is the saved state after the sequence. It is nil if the state was not saved, or was evicted.
+	after *runner.State
+	// beforeCall is the saved state before the sequence's last call. It is nil whenever after is.
+	beforeCall *runner.State
+	// novelty is the new coverage that the last step reached in any code.
+	novelty novelty
+	// userNovelty is the new coverage that the last step reached in the user's own Go packages.
+	userNovelty novelty
+	// picks counts how often pickEntry has returned the entry.
+	picks int
+	// resumed counts how often the strategy typedCalls has started at the entry.
+	resumed int
+	// variety is the number of different updates of Go packages that have succeeded in the sequence.
 	variety int
-	seeded  bool // the sequence came from the corpus folder or the other seeds, and is not saved again
+	// seeded is set if the sequence came from the corpus folder or another seed, and so is not saved again.
+	seeded bool
 }
 
 // addEntry adds the current sequence to the corpus. In a full corpus it replaces a random entry.
 func (w *worker) addEntry(all, own novelty) {
-	if w.unprepared {
+	if w.withoutWorkload {
 		return
 	}
 
-	e := &entry{trace: w.Trace, novelty: all, own: own, seeded: w.seeding}
+	e := &corpusEntry{trace: w.Trace, novelty: all, userNovelty: own, seeded: w.seeding}
 	if w.generator.typed != nil {
 		e.variety = w.generator.typed.Variety(w.Calls)
 	}
-	if w.saves() {
+	if w.savesStates() {
 		e.after = new(w.Save())
 		e.beforeCall = w.beforeCall
 	}
 
-	if len(w.corpus) < maxEntries {
+	if len(w.corpus) < maxCorpusEntries {
 		w.corpus = append(w.corpus, e)
 	} else {
 		// A strategy may still refer to the old entry, but its pages are no longer kept.
-		i := w.generator.IntN(maxEntries)
+		i := w.generator.IntN(maxCorpusEntries)
 		w.corpus[i].after, w.corpus[i].beforeCall = nil, nil
 		w.corpus[i] = e
 	}
 	w.shownEntries.Store(uint64(len(w.corpus)))
 
 	if e.novelty == newEdge {
-		w.lastEdge = w.Work
+		w.workAtLastEdge = w.Work
 		for _, notify := range w.onNewEdge {
 			notify(e)
 		}
 	}
 }
 
-// pickEntry returns a random entry of the corpus. It prefers entries that reached a new coverage edge, are short, or
-// have seldom been picked.
-func (w *worker) pickEntry() *entry {
-	score := func(e *entry) int {
+// pickEntry returns the best of five random corpus entries. It prefers entries that reached a new edge or the user's
+// own code, are short, or have seldom been picked.
+func (w *worker) pickEntry() *corpusEntry {
+	// A lower score is better. An entry without a saved state costs a replay.
+	score := func(e *corpusEntry) int {
 		s := (e.picks + 1) * (20 + min(w.lengthOf(e.trace), 200))
 		if e.after == nil {
 			s *= 1 + e.trace.Size()/50
 		}
-		if e.own != nothingNew { // libraries have most entries
+		if e.userNovelty != nothingNew { // libraries have most entries
 			s /= 4
 		}
 		if e.novelty == newEdge {
@@ -193,6 +206,7 @@ func (w *worker) pickEntry() *entry {
 		}
 		return 4 * s
 	}
+
 	best := generate.Pick(w.generator, w.corpus)
 	for range 4 {
 		if e := generate.Pick(w.generator, w.corpus); score(e) < score(best) {
@@ -203,9 +217,9 @@ func (w *worker) pickEntry() *entry {
 	return best
 }
 
-// split restores the state before one of the last calls of a corpus entry, and returns the steps from that call on.
-// It returns no steps if the entry's last solveLength steps have no suitable call.
-func (w *worker) split(e *entry) ([]sequence.Step, error) {
+// rewindToCall restores the state before one of the last calls of a corpus entry, and returns the steps from that call
+// on. It returns no steps if the entry's last solveLength steps have no suitable call.
+func (w *worker) rewindToCall(e *corpusEntry) ([]sequence.Step, error) {
 	var calls []*sequence.Trace
 	for t := e.trace; len(calls) < 8 && e.trace.Len()-t.Len() < solveLength; t = t.Before {
 		if w.lengthOf(t) <= 0 || t.Times > solveLength {
@@ -218,6 +232,8 @@ func (w *worker) split(e *entry) ([]sequence.Step, error) {
 	if len(calls) == 0 {
 		return nil, nil
 	}
+
+	// Only the last call has a saved state before it. Any other call needs a replay, so the entry must be short.
 	call, saved := calls[0], e.beforeCall
 	if w.lengthOf(e.trace) <= 2*solveLength && w.generator.WithProbability(40) {
 		call = generate.Pick(w.generator, calls)

@@ -17,27 +17,30 @@ import (
 )
 
 // A corpus also holds regression tests, so a file that fails in a replay must fail in a search. Running it as a seed
-// does not ensure that: seeds have budgets, ignore a file's options, and only some reach the twins. So before the
-// search, its workers share out the files, and judge each as a replay does.
+// does not ensure that: seeds have budgets and ignore a file's options, and only some are compared on twins (see
+// package twin). So before the search, its workers share out the files, and judge each as a replay does.
 
 const (
-	// The search keeps 1/searchShare of Options.Duration. The corpus may take the rest, or leastCorpusTime.
-	searchShare     = 4
-	leastCorpusTime = 30 * time.Second
-	// generatedFileWork limits a check of twins for a generated file of more than longFile steps. The work of trying
-	// all snapshots grows at least with the square of the length, and such a file may have thousands of steps.
+	// The search keeps at least Options.Duration divided by searchTimeDivisor. The corpus may take the rest.
+	searchTimeDivisor = 4
+	// minCorpusTime is the time that the corpus may take however short the search is.
+	minCorpusTime = 30 * time.Second
+	// generatedFileWork limits the work of a check of twins on one long generated file. The work of trying all
+	// snapshots grows at least with the square of the length, and such a file may have thousands of steps.
 	generatedFileWork = 10_000_000_000
-	longFile          = 64
-	// A search with Options.Steps may have no time limit. These limit a worker's check for all generated files, and
-	// for all recorded ones.
-	leastCorpusWork   = 30_000_000_000
+	// longFile is the number of steps above which a file is long.
+	longFile = 64
+	// A search with Options.Steps may have no time limit. So a worker's check of twins gets corpusWorkPerStep for each
+	// of those steps, but at least minCorpusWork: once for all generated files, and once for all recorded logs.
+	minCorpusWork     = 30_000_000_000
 	corpusWorkPerStep = 2_000_000
 )
 
 // corpusCheck judges one file. It returns its first violation, or nil.
 type corpusCheck func(*worker, context.Context, *corpusFile) (*runner.Counterexample, error)
 
-// judgeCorpus judges the files of the corpus folder and the logs of unit tests, and takes its time off Options.Duration.
+// judgeCorpus judges the files of the corpus folder and the logs of unit tests. Its time counts against
+// Options.Duration.
 func (s *search) judgeCorpus(ctx context.Context) error {
 	isSkipped := func(f *corpusFile) bool { return f.saved == nil || s.options.CorpusJudged }
 	files, logs := slices.DeleteFunc(slices.Clone(s.files), isSkipped), s.testLogs()
@@ -54,12 +57,12 @@ func (s *search) judgeCorpus(ctx context.Context) error {
 	s.began = time.Now()
 	if d := s.options.Duration; d > 0 {
 		var cancel func()
-		ctx, cancel = context.WithTimeout(ctx, max(d-d/searchShare, leastCorpusTime))
+		ctx, cancel = context.WithTimeout(ctx, max(d-d/searchTimeDivisor, minCorpusTime))
 		defer cancel()
-		defer func() { s.options.Duration = max(d-time.Since(s.began), d/searchShare, 1) }()
+		defer func() { s.options.Duration = max(d-time.Since(s.began), d/searchTimeDivisor, 1) }()
 	}
 
-	// The time may end, so the user's own files come first, and among each kind cheap checks and short files.
+	// The time may run out, so the user's own files come first. Within each rank, cheap checks and short files do.
 	slices.SortStableFunc(files, func(a, b *corpusFile) int { return a.size() - b.size() })
 	checks := []corpusCheck{(*worker).replayFile, onTwins(sequence.ProblemNondeterminism),
 		onTwins(sequence.ProblemSnapshots)}
@@ -82,7 +85,7 @@ func (s *search) judgeCorpus(ctx context.Context) error {
 
 // The kinds of files, in the order in which they are judged.
 const (
-	ownRank = iota
+	userRank = iota
 	recordedRank
 	generatedRank
 	fileRanks
@@ -95,17 +98,18 @@ func (f *corpusFile) rank() int {
 	case f.recorded:
 		return recordedRank
 	}
-	return ownRank
+	return userRank
 }
 
-// workLimit returns the most work that a check of twins may spend on a file, after it has spent some on others.
+// workLimit returns the most work that a check of twins may spend on f. steps is Options.Steps, and spent is the work
+// that the check has spent on other files of the same rank.
 func (f *corpusFile) workLimit(steps, spent uint64) uint64 {
 	limit := uint64(math.MaxUint64)
 	if f.generated && f.size() > longFile {
 		limit = generatedFileWork
 	}
-	if f.rank() != ownRank && steps > 0 {
-		total := max(leastCorpusWork, min(steps, math.MaxUint32)*corpusWorkPerStep)
+	if f.rank() != userRank && steps > 0 {
+		total := max(minCorpusWork, min(steps, math.MaxUint32)*corpusWorkPerStep)
 		limit = min(limit, total-min(total, spent))
 	}
 	return limit
@@ -138,7 +142,8 @@ func (w *worker) judgeFile(ctx context.Context, file *corpusFile, check corpusCh
 	case err != nil:
 		return err
 	case f != nil && !w.hasFound(f.Key):
-		// A replay skips no refused value. The file is a seed too, and then runs without them.
+		// A replay does not skip values that an unmarshaler refuses, but a second search must (see refused.go). The
+		// file is a seed too, and then runs without those values.
 		if file.generated && w.SkipsRefused {
 			if clause, err := w.RefusedValueAtStart(f.Trace.Steps()); clause != nil || err != nil {
 				return err
@@ -154,10 +159,10 @@ func (w *worker) judgeFile(ctx context.Context, file *corpusFile, check corpusCh
 // sequenceOf returns the sequence of a file without the faults that are switched off.
 func (w *worker) sequenceOf(f *corpusFile) *sequence.Sequence {
 	s := *f.saved
-	s.Steps = w.enabled(s.Steps)
+	s.Steps = w.withoutDisabledFaults(s.Steps)
 
-	// A replay takes a final upgrade for one that the user has asked for, whose refusal is a violation. A generated
-	// file ends in one by chance, and must not fail the next search of the same program.
+	// A replay assumes that the user has asked for a final upgrade, and counts its refusal as a violation. A generated
+	// file ends in an upgrade by chance, and must not fail the next search of the same program.
 	if n := len(s.Steps); f.generated && n > 0 && s.Steps[n-1].Action == sequence.Upgrade {
 		s.Steps = append(s.Steps, sequence.Step{Action: sequence.Rest})
 	}
@@ -176,11 +181,13 @@ func (w *worker) replayFile(ctx context.Context, f *corpusFile) (failure *runner
 	return w.WithoutInvalidEntries(w.search.engine, failure)
 }
 
-// onTwins returns the corpusCheck for a problem that needs twins. The search or the file must fail on the problem.
+// onTwins returns the corpusCheck for a problem that needs twins. The check does nothing unless the search or the file
+// makes that problem a violation.
 func onTwins(problem sequence.Problem) corpusCheck {
 	return func(w *worker, ctx context.Context, f *corpusFile) (*runner.Counterexample, error) {
 		asked := func(p *twin.Program) bool {
-			return f.saved.FailOn.Has(problem) || w.Requires(p.Name, problem) || (w.isJudge() && w.FailsOn(p.Name, problem))
+			return f.saved.FailOn.Has(problem) || w.Requires(p.Name, problem) ||
+				(w.isNativeWorker() && w.FailsOn(p.Name, problem))
 		}
 		if !f.saved.FailOn.Has(problem) && !slices.ContainsFunc(w.search.programs, asked) {
 			return nil, nil
@@ -201,8 +208,8 @@ func onTwins(problem sequence.Problem) corpusCheck {
 	}
 }
 
-// replayFile checks a file on the twins of p.
-func (t *twins) replayFile(ctx context.Context, p *twin.Program, f *corpusFile,
+// replayFile checks a file for a problem on the twins of p, and returns the first violation that ends a search, or nil.
+func (t *twinScheduler) replayFile(ctx context.Context, p *twin.Program, f *corpusFile,
 	problem sequence.Problem) (*runner.Counterexample, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -231,16 +238,19 @@ func (t *twins) replayFile(ctx context.Context, p *twin.Program, f *corpusFile,
 		c.RecordedLogs = t.w.search.countLogs()
 		defer func() { c.RecordedLogs = 0 }()
 	}
-	failure, gap, err := c.Judge(t.w.sequenceOf(f).Steps, problem)
+
+	// A violation in a guessed getter ends no search. Judge returns it only once, so the loop gets past it.
+	failure, unjudged, err := c.Judge(t.w.sequenceOf(f).Steps, problem)
 	for failure != nil && !c.EndsSearch(failure) {
 		t.finders[failure] = c
 		t.w.failedFiles[failure] = f
 		t.foundInGetter(failure)
-		failure, gap, err = c.Judge(t.w.sequenceOf(f).Steps, problem)
+		failure, unjudged, err = c.Judge(t.w.sequenceOf(f).Steps, problem)
 	}
+
 	t.corpusWork += c.Work() - before
-	if gap != "" {
-		f.unrunnable = cmp.Or(f.unrunnable, f.path+": "+gap)
+	if unjudged != "" {
+		f.unrunnable = cmp.Or(f.unrunnable, f.path+": "+unjudged)
 	}
 	if failure != nil {
 		t.finders[failure] = c
@@ -248,9 +258,9 @@ func (t *twins) replayFile(ctx context.Context, p *twin.Program, f *corpusFile,
 	return failure, err
 }
 
-// confirmFile is for a violation f whose shrunk form v was not confirmed. If a file of the corpus has shown it, it
-// returns the violation of that file's replay, and otherwise v. The shrinker knows neither the file's options, nor that
-// its final upgrade was asked for.
+// confirmFile is the fallback for a violation f whose shrunk form v was not confirmed. If f came from a file of the
+// corpus, it returns the violation of that file's replay, and otherwise v. Shrinking can lose such a violation, since
+// the shrinker knows neither the file's options, nor that its final upgrade was asked for.
 func (s *search) confirmFile(ctx context.Context, f *runner.Counterexample,
 	v *runner.Failure) (*runner.Failure, error) {
 	i := slices.IndexFunc(s.workers, func(w *worker) bool { return w.failedFiles[f] != nil })
@@ -276,7 +286,7 @@ func (s *search) countFiles(result *runner.Result) {
 			unrunnable = append(unrunnable, f.unrunnable)
 		case f.unrunnable != "" || f.unreached:
 			unreached = append(unreached, f.path)
-			if f.rank() == ownRank {
+			if f.rank() == userRank {
 				result.OwnNotReached++
 			}
 		}

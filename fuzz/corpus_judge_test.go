@@ -78,11 +78,11 @@ func TestOnlyGeneratedFilesHaveAWorkLimit(t *testing.T) {
 		calls              int
 		steps, spent, want uint64
 	}{
-		{calls: 1000, steps: 1, spent: 2 * leastCorpusWork, want: math.MaxUint64},
+		{calls: 1000, steps: 1, spent: 2 * minCorpusWork, want: math.MaxUint64},
 		{generated: true, calls: longFile, want: math.MaxUint64},
 		{generated: true, calls: longFile + 1, want: generatedFileWork},
-		{generated: true, calls: 1, steps: 1, spent: leastCorpusWork - 5, want: 5},
-		{generated: true, calls: 1, steps: 1, spent: leastCorpusWork + 5, want: 0},
+		{generated: true, calls: 1, steps: 1, spent: minCorpusWork - 5, want: 5},
+		{generated: true, calls: 1, steps: 1, spent: minCorpusWork + 5, want: 0},
 		{generated: true, calls: 1, steps: 1e6, want: 1e6 * corpusWorkPerStep},
 	} {
 		f := corpusFile{generated: c.generated, saved: &sequence.Sequence{Steps: []sequence.Step{{Times: c.calls}}}}

@@ -16,25 +16,28 @@ type novelty uint8
 
 const (
 	nothingNew novelty = iota
-	newCount           // a known edge was taken a new number of times; see countClass
+	newCount           // a known edge has reached a new bucket of hit counts; see hitCountBucket
 	newEdge
 )
 
-// coverage is the canister.Observer of one worker.
+// coverage holds the edge coverage of one worker. As a canister.Observer, it receives the hit counters of each
+// execution.
 type coverage struct {
-	// seen has, for each module, one byte per control-flow edge. Its bits record the classes of hit counts (see
-	// countClass) that the edge has had.
+	// seen has, for each module, one byte per control-flow edge. Its bits are the buckets of hit counts (see
+	// hitCountBucket) that the edge has had.
 	seen  map[*canister.Module][]byte
 	total *totalCoverage
-	// origins has, for each module, the origin of each edge. discoveries counts the executions that took a new edge.
-	origins     map[*canister.Module][]origin
+	// origins has, for each module, the origin of each edge.
+	origins map[*canister.Module][]edgeOrigin
+	// discoveries counts the executions that took a new edge.
 	discoveries uint32
-	discovered  bool // in the current execution
-	// method is the bit of the method that a walk is calling (see origin), or 0.
-	method uint32
-	// path tells apart the ways through that method. It is the latest discovery among the edges that were taken since
-	// the walk reset it, since the edges that are found last are the most special. Edges that many methods take are
-	// libraries', and do not count.
+	// discovered is set if the current execution has taken a new edge.
+	discovered bool
+	// methodBit is the bit in edgeOrigin.methods of the method that a walk (see walk.go) is calling, or 0.
+	methodBit uint32
+	// path is a cheap ID for the call's path through that method: the highest edgeOrigin.discovery among the edges
+	// taken since the walk reset it. The edges that are discovered last are the most specific. An edge that more than
+	// two methods take counts as library code, and is ignored.
 	path uint32
 	// novelty is the highest novelty of any execution since the worker last reset it.
 	novelty novelty
@@ -43,16 +46,20 @@ type coverage struct {
 	comparisons []program.Comparison
 }
 
-// origin says when an edge was first taken, as a value of coverage.discoveries, and which methods have taken it in
-// walks. Methods whose cost centers are equal modulo 32 share a bit.
-type origin struct{ discovery, methods uint32 }
+// edgeOrigin says when an edge was first taken, and by which methods.
+type edgeOrigin struct {
+	// discovery numbers the execution that first took the edge (see coverage.discoveries). It is 0 before that.
+	discovery uint32
+	// methods has a bit for each method that has taken the edge in a walk: its cost center modulo 32.
+	methods uint32
+}
 
 // maxTraced limits the comparisons recorded for one sequence.
 const maxTraced = 1 << 16
 
-// countClass maps an edge's hit count to the bit of its bucket, as in AFL: 1, 2, 3, 4 to 7, 8 to 15, 16 to 31, 32 to
-// 127, more.
-var countClass = func() (classes [256]byte) {
+// hitCountBucket maps an edge's hit count to the bit of its bucket, as in AFL: 1, 2, 3, 4 to 7, 8 to 15, 16 to 31, 32
+// to 127, more.
+var hitCountBucket = func() (classes [256]byte) {
 	for n := 1; n < len(classes); n++ {
 		classes[n] = [...]byte{1, 2, 8, 16, 32, 64, 64, 128}[bits.Len(uint(n))-1]
 	}
@@ -60,6 +67,7 @@ var countClass = func() (classes [256]byte) {
 	return classes
 }()
 
+// zeros is compared with chunks of hit counters, to skip untouched code quickly.
 var zeros [256]byte
 
 // Observe implements canister.Observer.
@@ -67,15 +75,18 @@ func (c *coverage) Observe(m *canister.Module, t program.Trace) {
 	if c.tracing && len(c.comparisons) < maxTraced {
 		c.comparisons = t.AppendComparisons(c.comparisons)
 	}
+
 	seen := c.seen[m]
 	if seen == nil {
 		seen = make([]byte, len(t.Counters))
-		c.seen[m], c.origins[m] = seen, make([]origin, len(seen))
+		c.seen[m], c.origins[m] = seen, make([]edgeOrigin, len(seen))
 	}
+
+	// Counters accumulate until they are cleared.
 	for at := 0; at < len(seen); at += len(zeros) {
 		chunk := t.Counters[at:min(at+len(zeros), len(seen))]
 		if !bytes.Equal(chunk, zeros[:len(chunk)]) {
-			c.take(m, at, chunk, seen[at:])
+			c.merge(m, at, chunk, seen[at:])
 			clear(chunk)
 		}
 	}
@@ -84,27 +95,29 @@ func (c *coverage) Observe(m *canister.Module, t program.Trace) {
 	}
 }
 
-// take merges hit counters of the module m into seen, which holds the countClass bits seen so far for the same edges.
-// It raises c.novelty for a new edge or a new bit. The parameter first is the number of the edge that counters[0]
-// counts.
-func (c *coverage) take(m *canister.Module, first int, counters, seen []byte) {
+// merge merges hit counters of the module m into seen, which holds the buckets seen so far for the same edges. It
+// raises c.novelty for a new edge or a new bucket. first is the number of the edge that counters[0] counts.
+func (c *coverage) merge(m *canister.Module, first int, counters, seen []byte) {
 	origins := c.origins[m][first:]
 	for i := 0; i < len(counters); i++ {
+		// Most counters are 0, so they are skipped eight at a time.
 		if i%8 == 0 && i+8 <= len(counters) && binary.LittleEndian.Uint64(counters[i:]) == 0 {
 			i += 7
 			continue
 		}
-		class := countClass[counters[i]]
+		class := hitCountBucket[counters[i]]
 		if class == 0 {
 			continue
 		}
+
 		o := &origins[i]
-		if o.methods |= c.method; o.discovery == 0 {
+		if o.methods |= c.methodBit; o.discovery == 0 {
 			o.discovery, c.discovered = c.discoveries+1, true
 		}
 		if o.discovery > c.path && bits.OnesCount32(o.methods) <= 2 {
 			c.path = o.discovery
 		}
+
 		if class&^seen[i] == 0 {
 			continue
 		}

@@ -11,8 +11,8 @@ import (
 func newTestWalker(t *testing.T, app runner.Canister) *walker {
 	t.Helper()
 	w := newTestWorker(t, newTestTarget(t, testConfig{}, app), true).walker
-	w.Ended, w.until = nil, 1<<62
-	newStyle(w)
+	w.Ended, w.workDeadline = nil, 1<<62
+	newWalkProfile(w)
 	if err := w.beginAtStart(); err != nil {
 		t.Fatal(err)
 	}
@@ -20,7 +20,7 @@ func newTestWalker(t *testing.T, app runner.Canister) *walker {
 	return w
 }
 
-func drafted(t *testing.T, w *walker, name string) *draft {
+func drafted(t *testing.T, w *walker, name string) *callDraft {
 	t.Helper()
 	d, err := w.drafts.newDraft(w.Apps[0].Last.ByName[name], nil, nil)
 	if err != nil {
@@ -29,7 +29,7 @@ func drafted(t *testing.T, w *walker, name string) *draft {
 	return d
 }
 
-func mustPlay(t *testing.T, w *walker, d *draft) {
+func mustPlay(t *testing.T, w *walker, d *callDraft) {
 	t.Helper()
 	if ok, err := w.play(d); err != nil || !ok {
 		t.Fatalf("%s: success %v, error %v", d.Method, ok, err)
@@ -44,7 +44,7 @@ func TestLinkedSlotsGetDifferentObjects(t *testing.T) {
 		mustPlay(t, w, drafted(t, w, "inc").withInteger(1, big.NewInt(id)))
 	}
 	for _, c := range drafted(t, w, "pong").decisions[1:] {
-		c.slot.links = []link{{center: w.history.call.target.Center, place: w.history.facts[1].Place,
+		c.point.links = []link{{center: w.history.call.target.Center, place: w.history.facts[1].Place,
 			equal: rate{tries: 100, successes: 100}, unequal: rate{tries: 100}}}
 	}
 	sums := map[int64]int{}

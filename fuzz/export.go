@@ -9,14 +9,18 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 )
 
+// A raft.FSM that was searched as a module is then checked natively too. This file turns the search's most useful
+// sequences into Raft logs for that native run, and passes them to Listener.Logs.
+
 const (
-	// maxExportedEntries limits a generated log, after the entries of the workload. maxWholeEntries limits one that
-	// needs its end: a given one, or that of a panic.
+	// maxExportedEntries limits the entries of a generated log, not counting the workload's.
 	maxExportedEntries = 200
-	maxWholeEntries    = 2000
-	// maxExportedLogs limits the logs from the corpus, and longLogs counts those that are chosen for their length.
+	// maxWholeEntries limits the entries of a log whose end matters: a log that the user gave, or one that panics.
+	maxWholeEntries = 2000
+	// maxExportedLogs limits the logs from the corpus.
 	maxExportedLogs = 256
-	longLogs        = 4
+	// longLogs is the number of logs from the corpus that are chosen for their length.
+	longLogs = 4
 )
 
 // Log has entries that a search has given to one raft.FSM.
@@ -31,7 +35,7 @@ type exporter struct {
 	*search
 	app  *runner.App
 	logs []Log
-	// prefixes has a hash of each beginning of each log.
+	// prefixes has a hash of each prefix of each log.
 	prefixes map[uint64]bool
 	hash     maphash.Hash
 }
@@ -84,10 +88,10 @@ func (x *exporter) addCorpus() {
 	}
 	var ownEdges, newEdges, others []owned
 	for _, w := range x.workers {
-		others = append(others, owned{w, w.latest}, owned{w, w.Trace}) // without guidance there are no entries
+		others = append(others, owned{w, w.latestFresh}, owned{w, w.Trace}) // without guidance there are no entries
 		for _, e := range w.corpus {
 			switch {
-			case e.own == newEdge:
+			case e.userNovelty == newEdge:
 				ownEdges = append(ownEdges, owned{w, e.trace})
 			case e.novelty == newEdge:
 				newEdges = append(newEdges, owned{w, e.trace})
@@ -114,7 +118,7 @@ func (x *exporter) addCorpus() {
 	addUpTo(end-len(x.logs), slices.Concat(newEdges, others))
 }
 
-// add adds a log with the valid entries, unless it is empty or the beginning of another.
+// add adds a log with the valid entries, unless it is empty or a prefix of an earlier log.
 func (x *exporter) add(name string, entries []runner.Entry) {
 	log := Log{Name: name, Start: x.target.StartTime()}
 	last, isNew := log.Start, false
@@ -126,6 +130,7 @@ func (x *exporter) add(name string, entries []runner.Entry) {
 			continue
 		}
 
+		// Each entry is at least a millisecond later than the entry before it.
 		last = last.Add(max(e.At.Sub(last), time.Millisecond))
 		e.At = last
 		log.Entries = append(log.Entries, e)

@@ -9,21 +9,22 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 )
 
-// findings returns the distinct violations of all workers, ordered by the steps needed to find them, and the shortest
-// example of each distinct warning. Each list has at most maxWarnings entries. Without Options.KeepGoing it returns
-// only the first violation. Those that end no search follow in either case.
+// findings collects what the workers have found, once they have ended. It returns the distinct violations, ordered by
+// the steps needed to find them, and the shortest example of each distinct warning. Each list has at most maxFindings
+// elements. Without Options.KeepGoing it returns only the first violation. Violations in guessed getters, which end no
+// search, follow in either case.
 func (s *search) findings() (violations, warnings []*runner.Counterexample) {
 	var all, proposed []finding
 	for _, w := range s.workers {
 		warnings = append(warnings, w.warnings...)
-		if w.isJudge() {
+		if w.isNativeWorker() {
 			proposed = append(proposed, w.found...)
 		} else {
 			all = append(all, w.found...)
 		}
 	}
 
-	// Those that a seed repeats come first.
+	// The ordinary workers' violations come first, since the same seed finds them again. The native phase's may vary.
 	slices.SortStableFunc(all, func(a, b finding) int { return cmp.Compare(a.executed, b.executed) })
 	all = append(all, proposed...)
 	for _, f := range all {
@@ -32,19 +33,21 @@ func (s *search) findings() (violations, warnings []*runner.Counterexample) {
 		}
 	}
 	for _, w := range s.workers {
-		violations = append(violations, w.twins.getters...)
+		violations = append(violations, w.twins.getterViolations...)
 	}
+
 	slices.SortStableFunc(warnings, func(a, b *runner.Counterexample) int { return a.Trace.Size() - b.Trace.Size() })
 	return distinct(violations), distinct(warnings)
 }
 
+// distinct returns the first failure with each key, up to maxFindings. It overwrites failures.
 func distinct(failures []*runner.Counterexample) []*runner.Counterexample {
 	seen := map[runner.Key]bool{}
 	failures = slices.DeleteFunc(failures, func(f *runner.Counterexample) (again bool) {
 		again, seen[f.Key] = seen[f.Key], true
 		return again
 	})
-	return failures[:min(len(failures), maxWarnings)]
+	return failures[:min(len(failures), maxFindings)]
 }
 
 // finish shrinks the violations and warnings, and adds them to result. It confirms each violation on a new state
@@ -65,9 +68,11 @@ func (s *search) finish(ctx context.Context, result *runner.Result) error {
 		}
 		result.Warnings = append(result.Warnings, warning)
 	}
+
+	// Without a violation or a field difference, there is nothing to confirm.
 	if len(violations) == 0 {
-		hasRows := len(s.rows) > 0 // shrinking a warning must not change the verdict
-		if err := s.finishTwins(ctx, result); err != nil || !hasRows {
+		hasFieldDiffs := len(s.fieldDiffs) > 0 // shrinking a warning must not change the verdict
+		if err := s.finishTwins(ctx, result); err != nil || !hasFieldDiffs {
 			return err
 		}
 	}
@@ -77,6 +82,7 @@ func (s *search) finish(ctx context.Context, result *runner.Result) error {
 		return err
 	}
 	defer plain.Close()
+
 	for _, f := range violations {
 		var v *runner.Failure
 		if f.Problem.NeedsTwins() {
@@ -91,10 +97,11 @@ func (s *search) finish(ctx context.Context, result *runner.Result) error {
 		if err != nil {
 			return err
 		}
-		s.origins[v] = f
+
+		s.unshrunk[v] = f
 		v.Native = s.native.hasFound(f)
-		v.FoundAfter = cmp.Or(s.seen[f.Key], s.getters[f.Key]).FoundAfter
+		v.FoundAfter = cmp.Or(s.violations[f.Key], s.getterViolations[f.Key]).FoundAfter
 		result.Violations = append(result.Violations, v)
 	}
-	return s.finishRows(ctx, result, plain)
+	return s.finishFieldDiffs(ctx, result, plain)
 }

@@ -37,7 +37,8 @@ func searchedGo(t *testing.T, dir string, steps uint64) (c runner.CanisterResult
 	check(w.run(nil))
 
 	// The solver gets a few percent of a search of a Go package. In so short a one, it may never pick a given method.
-	w.strategies = slices.DeleteFunc(w.strategies, func(s *scheduled) bool { return partName(s.strategy) != "solver" })
+	w.strategies = slices.DeleteFunc(w.strategies,
+		func(s *scheduledStrategy) bool { return partName(s.strategy) != "solver" })
 	s.options.Steps += steps / 2
 	check(w.run(nil))
 

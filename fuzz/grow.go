@@ -10,8 +10,8 @@ import (
 // calls is chosen at random, so that short sequences are frequent and each order of magnitude gets a similar share of
 // the search's CPU time.
 
-// growthLength returns a random number of steps that is at least 300 before it is capped at the given maximum.
-func (g *generator) growthLength(most int) int {
+// growthLength returns a random number of steps: at least 300, unless most is lower, and never more than most.
+func (g *stepGenerator) growthLength(most int) int {
 	n := 100
 	for n < most && g.WithProbability(62) {
 		n *= 2
@@ -26,6 +26,8 @@ func repeatable(w *worker) (best sequence.Step, work uint64, err error) {
 	const tries, sample = 12, 3
 	g := w.generator
 	w.pinned = new(w.Save())
+
+	// wanted counts the repeatable calls that are still to be found.
 	wanted := 1 + 3*g.IntN(2)
 	for i := 0; i < tries && wanted > 0; i++ {
 		g.newProfile(1)
@@ -35,11 +37,14 @@ func repeatable(w *worker) (best sequence.Step, work uint64, err error) {
 		if m == nil || m.Query {
 			continue
 		}
+
 		before, succeeded := w.Work, w.Stats.Centers[m.Center].Passed()
 		s.Times = sample
 		if err := w.step(s); err != nil && err != runner.ErrCutShort {
 			return best, 0, err
 		}
+
+		// The argument's size stands for what the call adds to the state.
 		each := (w.Work-before)/sample + uint64(len(s.Arg))*runner.PageWork/16
 		if w.Stats.Centers[m.Center].Passed() == succeeded+sample {
 			if wanted--; each > work {
@@ -54,20 +59,21 @@ func repeatable(w *worker) (best sequence.Step, work uint64, err error) {
 }
 
 // repeatCall is the strategy that repeats one call many times, and then tests the resulting large state.
-type repeatCall struct{ unguided }
+type repeatCall struct{ alwaysRunnable }
 
 func (repeatCall) explore(w *worker) error {
 	g := w.generator
-	allowed := w.until - w.Work
-	if err := w.start(g.LogUniform(1, 12) - 1); err != nil {
+	allowed := w.workDeadline - w.Work
+	if err := w.startSequence(g.LogUniform(1, 12) - 1); err != nil {
 		return err
 	}
 	s, each, err := repeatable(w)
 	if err != nil || s.Action == 0 {
 		return err
 	}
+
 	// Allow twice the planned work, since the call may get slower as the state grows.
-	s.Times, w.until = g.growthLength(max(1, int(allowed/each))), w.Work+2*allowed
+	s.Times, w.workDeadline = g.growthLength(max(1, int(allowed/each))), w.Work+2*allowed
 	if err := w.step(s); err != nil {
 		return err
 	}
@@ -76,21 +82,25 @@ func (repeatCall) explore(w *worker) error {
 
 // longRun is the strategy that calls a few methods with many different arguments, and then tests the resulting large
 // state.
-type longRun struct{ unguided }
+type longRun struct{ alwaysRunnable }
 
 func (longRun) explore(w *worker) error {
 	g := w.generator
-	until := w.until
-	if err := w.start(g.LogUniform(1, 12) - 1); err != nil {
+	until := w.workDeadline
+	if err := w.startSequence(g.LogUniform(1, 12) - 1); err != nil {
 		return err
 	}
+
+	// Upgrades and stops are left out, and often all other faults too, so that nearly all steps can add to the state.
 	g.newProfile(g.LogUniform(1, 4))
 	g.NewGrowthMix()
-	g.choices[chooseUpgrade], g.choices[chooseStop], g.choices[chooseDelivery] = 0, 0, 1000
+	g.kindWeights[chooseUpgrade], g.kindWeights[chooseStop], g.kindWeights[chooseDelivery] = 0, 0, 1000
 	if g.WithProbability(60) {
-		g.choices[chooseWait], g.choices[chooseRest], g.rejects, g.timeouts, g.traps, g.full = 0, 0, 0, 0, 0, 0
+		g.kindWeights[chooseWait], g.kindWeights[chooseRest] = 0, 0
+		g.rejects, g.timeouts, g.traps, g.fullQueues = 0, 0, 0, 0
 	}
-	w.until += shortWork
+	w.workDeadline += shortWork
+
 	// After this many steps, the run is given up if fewer than 5% of them were successful calls.
 	const trial = 100
 	succeeded := w.Stats.Passed
@@ -105,18 +115,21 @@ func (longRun) explore(w *worker) error {
 // afterGrowth tests the large state that a strategy has built: it applies random steps, upgrades the canisters, applies
 // more random steps, and finally drains all pending calls and timers to check the at_rest_* properties.
 func afterGrowth(w *worker) error {
-	w.until = w.Work + shortWork
+	w.workDeadline = w.Work + shortWork
 	if w.generator.WithProbability(50) {
 		w.generator.newProfile(0)
-		w.generator.choices[chooseUpgrade] = 0
-		if err := w.random(20); err != nil && err != runner.ErrCutShort {
+		w.generator.kindWeights[chooseUpgrade] = 0
+		if err := w.randomSteps(20); err != nil && err != runner.ErrCutShort {
 			return err
 		}
 	}
+
 	if err := w.upgradeAll(); err != nil {
 		return err
 	}
-	w.RetryFullFuel, w.until = false, w.Work+shortWork
+
+	// upgradeAll has lifted the limits.
+	w.RetryFullFuel, w.workDeadline = false, w.Work+shortWork
 	w.generator.newProfile(0)
-	return w.finish(20)
+	return w.endSequence(20)
 }

@@ -14,9 +14,9 @@ type counted struct {
 	calls int
 }
 
-func (c *counted) apply(w *walker, tn *turn) (bool, error) {
+func (c *counted) apply(w *walker, sc *stageContext) (bool, error) {
 	c.calls++
-	return c.heuristic.apply(w, tn)
+	return c.heuristic.apply(w, sc)
 }
 
 // threeUpdates returns a module on which walks run. One of its updates succeeds only after another.
@@ -47,7 +47,7 @@ func TestWalksConsultEveryHeuristic(t *testing.T) {
 func TestHeuristicsCanBeSwitchedOff(t *testing.T) {
 	w := newTestWalker(t, threeUpdates(t))
 	for i, h := range newHeuristics() {
-		for _, list := range [][]staged{{h}, slices.Delete(newHeuristics(), i, i+1)} {
+		for _, list := range [][]stagedHeuristic{{h}, slices.Delete(newHeuristics(), i, i+1)} {
 			w.heuristics = list
 			before := w.Stats.Passed
 			for range 3 {

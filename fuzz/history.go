@@ -8,18 +8,23 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// history is an immutable list of the moves of a walk, newest first. A move is a successful call with the deliveries
-// that follow it, or an event (see player.event).
+// history is an immutable linked list of the moves of a walk (see walk.go), newest first. Each element is one move: a
+// successful call with the deliveries that follow it, or an event, such as a wait or an upgrade.
 type history struct {
-	call *draft
+	// call is the move's step. The target of an event is player.eventMethod.
+	call *callDraft
 	// facts are the caller, and the values in the call's argument and reply.
-	facts     []value.Fact
-	gaps      []gap
-	path      uint32 // see coverage
-	situation situation
+	facts []value.Fact
+	// distances are the branch distances in the properties after the call.
+	distances []branchDistance
+	// path identifies the call's path through the code (see coverage.path).
+	path uint32
+	// state is the abstract state after the move.
+	state abstractState
 	// trace is the sequence up to the end of the move.
-	trace  *sequence.Trace
-	older  *history
+	trace *sequence.Trace
+	older *history
+	// length is the number of moves up to and including this one.
 	length int
 }
 
@@ -59,21 +64,24 @@ func (h *history) moves() []*history {
 	return moves
 }
 
-// replay plays the moves of one history at the end of another.
-type replay struct {
+// historyReplay plays the moves of one history at the end of the walk's current history.
+type historyReplay struct {
 	w *walker
-	// twins maps each move that was played to its new counterpart.
-	twins map[*history]*history
-	// repairs is the percentage of failed calls that are varied until they succeed. The others are left out.
-	repairs int
-	// greedy makes each call go to the upper limit of an amount.
+	// counterparts maps each old move that was played to the new move that it became.
+	counterparts map[*history]*history
+	// repairPercent is the percentage of failed calls that are mutated until they succeed. The others are left out.
+	repairPercent int
+	// greedy raises one amount of each call to the greatest value that succeeds.
 	greedy bool
 }
 
-func newReplay(w *walker) *replay { return &replay{w: w, twins: map[*history]*history{}} }
+func newReplay(w *walker) *historyReplay {
+	return &historyReplay{w: w, counterparts: map[*history]*history{}}
+}
 
-// run plays moves. A value that a call took from an earlier move follows that move's twin.
-func (r *replay) run(moves []*history) error {
+// run plays moves. A value that a call took from an earlier move, such as an ID, now comes from that move's
+// counterpart.
+func (r *historyReplay) run(moves []*history) error {
 	for _, h := range moves {
 		if err := r.move(h, r.relinked(h)); err != nil {
 			return err
@@ -82,18 +90,19 @@ func (r *replay) run(moves []*history) error {
 	return nil
 }
 
-// move plays the call d in place of the move h.
-func (r *replay) move(h *history, d *draft) error {
+// move plays the call d in place of the old move h. If d fails, it tries the original call of h, and then perhaps a
+// repair.
+func (r *historyReplay) move(h *history, d *callDraft) error {
 	w := r.w
 	ok, err := w.playMove(d, r.greedy && d.hasAmount())
 	if err == nil && !ok && d != h.call {
 		ok, err = w.play(h.call)
 	}
-	if err == nil && !ok && r.repairs > 0 && w.generator.WithProbability(r.repairs) {
-		ok, err = w.attempt(request{method: d.target, first: d, depth: 1})
+	if err == nil && !ok && r.repairPercent > 0 && w.generator.WithProbability(r.repairPercent) {
+		ok, err = w.attempt(attemptRequest{method: d.target, first: d, setupDepth: 1})
 	}
 	if ok {
-		r.twins[h] = w.history
+		r.counterparts[h] = w.history
 	}
 	return err
 }

@@ -7,40 +7,44 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 )
 
-// leads holds the states from which the strategy typedCalls resumes. There are two kinds. A corpus entry is the first
-// state that reached some code of the user's. But the first may be a dead end, such as an order for one item that
-// cannot be split. So for each path through an update, a few later states are kept too, and replaced as others come.
-type leads struct {
-	paths []*pathLeads
-	// byPath is indexed by ownCoverage.path.
-	byPath map[uint64]*pathLeads
+// resumePoints holds saved states from which the strategy typedCalls continues.
+//
+// That strategy can also resume at a corpus entry, which is the first state that reached some of the user's code. But
+// the first state may be a dead end, such as an order for one item that cannot be split. So for each code path through
+// an update, resumePoints keeps a few later states too, and replaces them as others come.
+type resumePoints struct {
+	paths []*pathStates
+	// byPath has the same elements as paths, by userCoverage.path.
+	byPath map[uint64]*pathStates
 }
 
-// pathLeads are states just after successful calls that took the same path.
-type pathLeads struct {
+// pathStates holds saved states just after successful calls that took the same code path.
+type pathStates struct {
 	// states may have nil elements.
 	states [4]*runner.State
-	// hits counts those calls, and picks the sequences that have started here.
-	hits, picks int
+	// hits counts the successful calls with this path.
+	hits int
+	// picks counts the sequences that have started at one of the states.
+	picks int
 }
 
 const (
-	// maxPaths limits leads.paths.
+	// maxPaths limits resumePoints.paths.
 	maxPaths = 256
-	// maxLeadLength is the length of the longest sequence from which to resume. A longer one has too many objects for
-	// the next calls to meet at one.
-	maxLeadLength = 40
+	// maxResumeSteps is the length of the longest sequence that is worth resuming. After a longer one, the state has so
+	// many objects that the next calls seldom use the same one.
+	maxResumeSteps = 40
 )
 
-// note may keep the current state, which follows a successful update.
-func (l *leads) note(w *worker) {
-	p := l.byPath[w.own.path]
+// note counts a successful update, and may save the state after it. It prefers the states of short sequences.
+func (l *resumePoints) note(w *worker) {
+	p := l.byPath[w.userCoverage.path]
 	if p == nil && len(l.paths) < maxPaths {
-		p = new(pathLeads)
+		p = new(pathStates)
 		l.paths = append(l.paths, p)
-		l.byPath[w.own.path] = p
+		l.byPath[w.userCoverage.path] = p
 	}
-	if p == nil || !w.saves() {
+	if p == nil || !w.savesStates() {
 		return
 	}
 	p.hits++
@@ -48,28 +52,28 @@ func (l *leads) note(w *worker) {
 	g := w.generator
 	slot, length := &p.states[g.IntN(len(p.states))], w.lengthOf(w.Trace)
 	switch {
-	case length > maxLeadLength && p.hits > 1:
+	case length > maxResumeSteps && p.hits > 1:
 	case *slot == nil || length < w.lengthOf((*slot).Trace) || g.WithProbability(20):
 		*slot = new(w.Save())
 	}
 }
 
-// resume goes to a lead, and reports whether there was one.
-func (l *leads) resume(w *worker) (bool, error) {
+// resume goes to a state in l or to a corpus entry, and reports whether there was one.
+func (l *resumePoints) resume(w *worker) (bool, error) {
 	if w.generator.WithProbability(60) {
 		if s := l.pickPath(w.generator); s != nil {
 			return true, w.goTo(s.Trace, s)
 		}
 	}
-	if e := pickOwnEntry(w); e != nil {
+	if e := pickUserEntry(w); e != nil {
 		return true, w.goTo(e.trace, e.after)
 	}
 	return false, nil
 }
 
 // pickPath returns a state after a path that is rare and was seldom picked, or nil.
-func (l *leads) pickPath(g *generator) *runner.State {
-	var chosen *pathLeads
+func (l *resumePoints) pickPath(g *stepGenerator) *runner.State {
+	var chosen *pathStates
 	sum := 0.0
 	for _, p := range l.paths {
 		weight := 1 / math.Sqrt(float64(2+p.hits)) / float64(2+p.picks)
@@ -90,18 +94,18 @@ func (l *leads) pickPath(g *generator) *runner.State {
 	return nil
 }
 
-// pickOwnEntry returns a corpus entry with new coverage of the user's packages, or nil. Those that were tried least come
-// first.
-func pickOwnEntry(w *worker) (chosen *entry) {
+// pickUserEntry returns a corpus entry with new coverage of the user's packages, or nil. It prefers entries that are
+// short, have many different updates, and were seldom resumed.
+func pickUserEntry(w *worker) (chosen *corpusEntry) {
 	sum := 0.0
 	for _, e := range w.corpus {
 		length := w.lengthOf(e.trace)
-		if e.own == nothingNew || length > 2*maxLeadLength {
+		if e.userNovelty == nothingNew || length > 2*maxResumeSteps {
 			continue
 		}
 
 		promise := float64(1+e.variety) / float64(1+e.resumed)
-		if e.own == newEdge {
+		if e.userNovelty == newEdge {
 			promise *= 4
 		}
 		weight := promise * promise / float64(10+length)
@@ -116,16 +120,16 @@ func pickOwnEntry(w *worker) (chosen *entry) {
 	return chosen
 }
 
-// appendStates appends the saved states that only l holds.
-func (l *leads) appendStates(states []*runner.State) []*runner.State {
+// appendStates appends the saved states of l to states. Some may be nil.
+func (l *resumePoints) appendStates(states []*runner.State) []*runner.State {
 	for _, p := range l.paths {
 		states = append(states, p.states[:]...)
 	}
 	return states
 }
 
-// discard drops those states.
-func (l *leads) discard() {
+// discard drops the saved states, so that their pages can be freed.
+func (l *resumePoints) discard() {
 	for _, p := range l.paths {
 		clear(p.states[:])
 	}

@@ -9,26 +9,29 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// extremes pushes an integer of a successful call to its limit.
-type extremes struct{}
+// limitPusher is the heuristic of a walk (see walk.go) that pushes an integer of a successful call to the limit at
+// which the application just accepts it. For example, it turns a withdrawal of 5 into one of the whole balance.
+type limitPusher struct{}
 
-func (extremes) apply(w *walker, tn *turn) (_ bool, err error) {
-	g, isRemedy := w.generator, tn.request.goal != nil
+func (limitPusher) apply(w *walker, sc *stageContext) (_ bool, err error) {
+	// Setup calls (see precondition.go) and calls with a rare outcome are pushed more often than the profile says.
+	g, isSetup := w.generator, sc.request.blocked != nil
 	switch {
-	case w.style.extremes == 100:
-		tn.last, err = pushToLimit(w, tn.last, true)
-	case isRemedy && w.style.insists && g.WithProbability(80),
-		g.WithProbability(w.style.extremes),
-		(isRemedy || tn.last.outcome.hits < 4*rareHits) && g.WithProbability(45):
-		tn.last, err = pushToLimit(w, tn.last, false)
+	case w.profile.limitPercent == 100:
+		sc.last, err = pushToLimit(w, sc.last, true)
+	case isSetup && w.profile.forcesSetup && g.WithProbability(80),
+		g.WithProbability(w.profile.limitPercent),
+		(isSetup || sc.last.outcome.hits < 4*rareHits) && g.WithProbability(45):
+		sc.last, err = pushToLimit(w, sc.last, false)
 	}
-	return tn.last.failed, err
+	return sc.last.failed, err
 }
 
 // pushToLimit moves one integer of the successful call t to the greatest or least value with which the call still
 // succeeds, such as a whole balance or the most that may be borrowed, and makes that call in place of t. If greedy is
 // set, it raises an amount. It returns the last call that it has made.
-func pushToLimit(w *walker, t tried, greedy bool) (tried, error) {
+func pushToLimit(w *walker, t tryResult, greedy bool) (tryResult, error) {
+	// Amounts are preferred. A linked integer is mostly an ID, which has no limit.
 	g, call, weights := w.generator, t.call, make([]int, len(t.call.decisions))
 	for i, c := range call.decisions {
 		if c.isAmount() {
@@ -40,14 +43,17 @@ func pushToLimit(w *walker, t tried, greedy bool) (tried, error) {
 	if slices.Max(append(weights, 0)) == 0 {
 		return t, nil
 	}
+
 	i, direction := g.Weighted(weights), -1
 	n := call.integer(i)
 	if n.Sign() < 0 {
 		return t, nil
 	}
-	if greedy || g.WithProbability(50) || !w.style.insists && g.WithProbability(30) {
+	if greedy || g.WithProbability(50) || !w.profile.forcesSetup && g.WithProbability(30) {
 		direction = 1
 	}
+
+	// The comparisons usually show the limit in a few runs. Bisection takes many, so it is only tried sometimes.
 	if err := w.undo(); err != nil {
 		return t, err
 	}
@@ -62,15 +68,16 @@ func pushToLimit(w *walker, t tried, greedy bool) (tried, error) {
 	if err == nil {
 		t, err = w.try(call.withInteger(i, limit))
 	}
+
 	if err != nil || t.failed || greedy || !bounded || !call.decisions[i].isAmount() && limit.Cmp(n) == 0 {
 		return t, err
 	}
-	return ratchet(w, t, limitAt{call: call, decision: i, n: limit, direction: direction})
+	return ratchet(w, t, integerLimit{call: call, decision: i, n: limit, direction: direction})
 }
 
 // passesWith returns a function that reports whether the call d succeeds with another value for integer i. The function
 // starts and ends in the state w.pinned.
-func passesWith(w *walker, d *draft, i int) func(*big.Int) (bool, error) {
+func passesWith(w *walker, d *callDraft, i int) func(*big.Int) (bool, error) {
 	return func(n *big.Int) (bool, error) {
 		if n.Sign() < 0 {
 			return false, nil
@@ -83,9 +90,10 @@ func passesWith(w *walker, d *draft, i int) func(*big.Int) (bool, error) {
 	}
 }
 
-// limitAt says that an integer of a call has its limit at n, in a direction.
-type limitAt struct {
-	call      *draft
+// integerLimit says that the integer call.decisions[decision] has its limit at n. direction is 1 for an upper limit,
+// and -1 for a lower one.
+type integerLimit struct {
+	call      *callDraft
 	decision  int
 	n         *big.Int
 	direction int
@@ -94,17 +102,19 @@ type limitAt struct {
 // ratchet follows the successful call t, whose integer was at a limit, with calls that each go a little further in
 // its direction. They succeed if a call moves its own limit, as a bounded change of a price does. ratchet returns the
 // last successful call.
-func ratchet(w *walker, t tried, limit limitAt) (tried, error) {
+func ratchet(w *walker, t tryResult, limit integerLimit) (tryResult, error) {
 	n, percent := limit.n, int64(32*limit.direction)
 	for left := generate.Pick(w.generator, []int{0, 3, 12, 40}); left > 0 && percent != 0; {
 		further := new(big.Int).Mul(n, big.NewInt(100+percent))
 		if further.Quo(further, big.NewInt(100)).Cmp(n) == 0 {
 			break
 		}
+
+		// t joins the history only for good if the next call succeeds. Otherwise the next step is half as large.
 		before, moves := w.pinned, w.history
 		w.pinned = new(w.Save())
 		release := w.hold(before)
-		w.extend(t)
+		w.addToHistory(t)
 		next, err := w.try(limit.call.withInteger(limit.decision, further))
 		release()
 		if err != nil {
@@ -119,7 +129,7 @@ func ratchet(w *walker, t tried, limit limitAt) (tried, error) {
 	return t, nil
 }
 
-// farthest returns the end of the range, above or below n, in which a limit is searched.
+// farthest returns the end of the range, above or below n, in which a limit is searched. k is the integer's type.
 func farthest(n *big.Int, k candid.Kind, up bool) *big.Int {
 	far := new(big.Int)
 	if !up {
@@ -141,6 +151,7 @@ func findLimit(good, far *big.Int, bisections int, passes func(*big.Int) (bool, 
 	if direction == 0 {
 		return good, false, nil
 	}
+
 	scaled := func(bits uint) *big.Int {
 		n := new(big.Int).Rsh(good, bits)
 		if direction > 0 {
@@ -151,6 +162,8 @@ func findLimit(good, far *big.Int, bisections int, passes func(*big.Int) (bool, 
 		}
 		return n
 	}
+
+	// Look for a value that fails: the neighbour of good, its double or half, and far.
 	beyond := scaled(10)
 	for _, n := range []*big.Int{new(big.Int).Add(good, big.NewInt(int64(direction))), scaled(1), far} {
 		if n.Cmp(good) != direction {
@@ -168,8 +181,8 @@ func findLimit(good, far *big.Int, bisections int, passes func(*big.Int) (bool, 
 	return beyond, false, nil
 }
 
-// bisectLimit narrows the range between good, which passes, and bad, which does not. It halves the difference of their
-// lengths first, and then makes at most n bisections.
+// bisectLimit narrows the range between good, which passes, and bad, which does not, and returns the last value that
+// passes. It bisects the bit length until the two are close, and then makes at most n ordinary bisections.
 func bisectLimit(good, bad *big.Int, n int, passes func(*big.Int) (bool, error)) (_ *big.Int, bounded bool, err error) {
 	for n > 0 {
 		middle := new(big.Int).Add(good, bad)

@@ -9,59 +9,69 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// milestone is an event that walks count, with a saved state in which it occurred. Walks resume from the rare ones.
-// Coverage keeps only the first state that reached an edge, which is often a dead end, such as a loan without a lender.
-// So a milestone's state is replaced now and then.
+// milestone is something that has happened in a walk (see walk.go), such as one particular error, with a saved state in
+// which it happened. Milestones are the corpus of walks, which resume from the rare ones. Edge coverage keeps only the
+// first state that reached an edge, and that is often a dead end, such as a loan without a lender. So a milestone's
+// state is replaced now and then.
 type milestone struct {
 	kind milestoneKind
-	// hits counts the occurrences, and picks the walks that started here. pickedAt is the value of picks when the
-	// history was last replaced by a long one.
-	hits, picks, pickedAt int
-	// short is set if the history was shortened. score is the result of scoreOf.
-	short bool
+	// hits counts how often the milestone has occurred.
+	hits int
+	// picks counts the walks that have started here.
+	picks int
+	// picksAtReplace is the value that picks had when a shortened history was last replaced by an unshortened one.
+	picksAtReplace int
+	// shortened is set if the shortener has removed the needless moves from history.
+	shortened bool
+	// score says how promising state is (see scoreOf).
 	score float64
-	// state is nil if it was discarded to free memory.
-	state   *runner.State
+	// state is nil if it was evicted to free memory, or never saved.
+	state *runner.State
+	// history has the moves that led to state.
 	history *history
-	actors  [][]byte
-	// failed reports whether the milestone is an error. call is then a call that fails so in state.
-	call   *draft
+	// actors are the main users of the walk that saved state.
+	actors [][]byte
+	// call is, for an error, a call that fails with that error in state.
+	call *callDraft
+	// failed is set if the milestone is an error.
 	failed bool
-	method *methodRecord
+	// method is set for a milestone of kindOutcome.
+	method *methodStats
 	// fuel is the least fuel that a call with this outcome has used. It tells a later check from an earlier one.
 	fuel uint64
-	// escapes counts the variations of calls with this error, and those that got past it.
-	escapes rate
-	// peak is the greatest closeness so far, of a gap or an error.
-	peak float64
+	// passRate counts the mutations of calls with this error, and how many of them got past it.
+	passRate rate
+	// bestCloseness is the greatest closeness so far (see branchDistance), for an error or a milestone of kindDistance.
+	bestCloseness float64
 }
 
-// beyond reports whether the error m is more promising than the error other: it comes from a later check and is not
+// isBeyond reports whether the error m is more promising than the error other: it comes from a later check and is not
 // much more common, or it is much rarer.
-func (m *milestone) beyond(other *milestone) bool {
+func (m *milestone) isBeyond(other *milestone) bool {
 	if m.fuel > other.fuel {
 		return m.hits < 4*other.hits
 	}
 	return 16*m.hits < other.hits && m != other
 }
 
-// milestoneKind is a kind of event.
+// milestoneKind says what has happened at a milestone.
 type milestoneKind uint8
 
 const (
-	kindOutcome milestoneKind = iota // a method ended in a certain way (see outcomeHash)
-	kindPair                         // one method succeeded right after another, for the same or another caller
-	kindPath                         // a method succeeded on a certain way through its code (see coverage.path)
-	kindGap                          // two amounts that a property compares were closer than ever
+	kindOutcome  milestoneKind = iota // a method ended in a certain way (see outcomeHash)
+	kindPair                          // one method succeeded right after another, for the same or another caller
+	kindPath                          // a method succeeded on a certain path through its code (see coverage.path)
+	kindDistance                      // two amounts that a property compares were closer than ever
 	milestoneKinds
 )
 
 const (
-	// maxMilestones limits the milestones of each kind, and maxOutcomes those of kindOutcome for one method.
+	// maxMilestones limits the milestones of each kind.
 	maxMilestones = 1024
-	maxOutcomes   = 32
-	// maxResumeLength is the length of the longest sequence from which a walk resumes.
-	maxResumeLength = 200
+	// maxOutcomes limits the milestones of kindOutcome for one method.
+	maxOutcomes = 32
+	// maxMilestoneSteps is the length of the longest sequence from which a walk resumes.
+	maxMilestoneSteps = 200
 )
 
 // milestones holds the milestones of a worker.
@@ -69,13 +79,14 @@ type milestones struct {
 	w      *walker
 	byKey  map[uint64]*milestone
 	byKind [milestoneKinds][]*milestone
-	// sought is the milestone whose history is being shortened, or nil. No other is counted meanwhile. reached is set
-	// once it has a shorter history.
-	sought  *milestone
-	reached bool
+	// beingShortened is the milestone whose history the shortener is working on, or nil. No hits are counted meanwhile.
+	beingShortened *milestone
+	// foundShorter is set once the shortener's current try has reached that milestone with a shorter history.
+	foundShorter bool
 }
 
-// find returns the milestone with a kind and key, which it adds if there is room.
+// find returns the milestone with a kind and key, which it creates if need be. Beyond maxMilestones, a new one is not
+// kept.
 func (all *milestones) find(kind milestoneKind, key uint64) *milestone {
 	key = value.Mix(key, uint64(kind))
 	m := all.byKey[key]
@@ -106,9 +117,9 @@ func (all *milestones) discard(size int) {
 	}
 }
 
-// weighted returns a random milestone of list that has a state, with a probability in proportion to its
+// pickWeighted returns a random milestone of list that has a state, with a probability in proportion to its
 // weight, or nil.
-func (all *milestones) weighted(list []*milestone, weight func(*milestone) float64) (chosen *milestone) {
+func (all *milestones) pickWeighted(list []*milestone, weight func(*milestone) float64) (chosen *milestone) {
 	w := all.w
 	sum := 0.0
 	for _, m := range list {
@@ -122,11 +133,12 @@ func (all *milestones) weighted(list []*milestone, weight func(*milestone) float
 	return chosen
 }
 
-// rare returns a random milestone of list, or nil. It prefers those that lie deep and were seldom picked.
-func (all *milestones) rare(list []*milestone) *milestone {
-	return all.weighted(list, func(m *milestone) float64 {
+// pickRare returns a random milestone of list, or nil. It prefers milestones that have a high score and were seldom
+// picked.
+func (all *milestones) pickRare(list []*milestone) *milestone {
+	return all.pickWeighted(list, func(m *milestone) float64 {
 		score := m.score
-		if m.isAccident() {
+		if m.isIrreproducible() {
 			return 0
 		}
 		if m.kind == kindPath {
@@ -138,35 +150,36 @@ func (all *milestones) rare(list []*milestone) *milestone {
 	})
 }
 
-// failedCall sometimes returns a call of m that has reached a rare error, as a base for variations, if m has no
+// failedCall sometimes returns a call of m that has reached a rare error, as a base for mutations, if m has no
 // successful example yet. Otherwise it returns nil.
-func (all *milestones) failedCall(m *runner.Method) *draft {
+func (all *milestones) failedCall(m *runner.Method) *callDraft {
 	record := &all.w.methods[m.Center]
 	if len(record.examples) > 0 || !all.w.generator.WithProbability(50) {
 		return nil
 	}
-	if known := all.rare(record.outcomes); known != nil && known.call != nil && known.call.target == m {
+	if known := all.pickRare(record.outcomes); known != nil && known.call != nil && known.call.target == m {
 		return known.call
 	}
 	return nil
 }
 
-// isAccident reports whether the walks from m have hardly ever reached it again. A path in an allocator or a garbage
-// collector is of that kind: it seems special only until other methods have taken it too.
-func (m *milestone) isAccident() bool {
+// isIrreproducible reports whether the walks from m have hardly ever reached it again. That holds for a path in an
+// allocator or a garbage collector, which seems special only until other methods have taken it too.
+func (m *milestone) isIrreproducible() bool {
 	return (m.kind == kindPath || m.kind == kindPair) && m.picks > 4+6*m.hits
 }
 
-// isFrontier reports whether an error is the latest check that a method has reached, and the method seldom passes it.
+// isFrontier reports whether the error m comes from the deepest check that its method has reached, and the method
+// seldom succeeds.
 func (m *milestone) isFrontier() bool {
 	later := func(other *milestone) bool { return other.failed && other.fuel > m.fuel }
 	return m.method.successes < rareHits && !slices.ContainsFunc(m.method.outcomes, later)
 }
 
-// blocked returns the latest error of a random method that has never succeeded, or nil. It prefers errors that
-// need earlier moves: a method that fails in the initial state mostly waits for another one to succeed.
-func (all *milestones) blocked() *milestone {
-	return all.weighted(all.byKind[kindOutcome], func(m *milestone) float64 {
+// pickBlocked returns the deepest error of a random method that has never succeeded, or nil. It prefers errors that
+// need earlier moves: a method that fails in the initial state mostly waits for another method to succeed.
+func (all *milestones) pickBlocked() *milestone {
+	return all.pickWeighted(all.byKind[kindOutcome], func(m *milestone) float64 {
 		if !m.failed || m.method.successes > 0 || !m.isFrontier() {
 			return 0
 		}
@@ -175,33 +188,36 @@ func (all *milestones) blocked() *milestone {
 	})
 }
 
-// reach counts a hit of m in the current state, and reports whether m now holds that state. A history that was
-// shortened is mostly replaced only by an equally short history.
-func (all *milestones) reach(m *milestone) bool {
+// recordHit counts a hit of m in the current state, and reports whether m now holds that state. A shorter history
+// replaces the old one, and an equally long one sometimes does. A slightly longer one can replace only a shortened
+// history from which many walks have started.
+func (all *milestones) recordHit(m *milestone) bool {
 	w := all.w
-	if all.sought != nil {
-		if m != all.sought || all.reached || w.history.len() >= m.history.len() {
+	if all.beingShortened != nil {
+		if m != all.beingShortened || all.foundShorter || w.history.len() >= m.history.len() {
 			return false
 		}
-		all.reached = all.keep(m)
-		return all.reached
+		all.foundShorter = all.saveState(m)
+		return all.foundShorter
 	}
+
 	m.hits++
 	switch longer := w.history.len() - m.history.len(); {
 	case m.state == nil || longer < 0:
-		m.short = false
+		m.shortened = false
 	case longer == 0 && w.generator.WithProbability(10):
-	case m.short && m.picks > m.pickedAt+20 && longer < 6 && w.generator.WithProbability(10):
-		m.short, m.pickedAt = false, m.picks
+	case m.shortened && m.picks > m.picksAtReplace+20 && longer < 6 && w.generator.WithProbability(10):
+		m.shortened, m.picksAtReplace = false, m.picks
 	default:
 		return false
 	}
-	return all.keep(m)
+	return all.saveState(m)
 }
 
-func (all *milestones) keep(m *milestone) bool {
+// saveState stores the current state and history in m, and reports whether it did. It refuses a long sequence.
+func (all *milestones) saveState(m *milestone) bool {
 	w := all.w
-	if w.lengthOf(w.Trace) > maxResumeLength {
+	if w.lengthOf(w.Trace) > maxMilestoneSteps {
 		return false
 	}
 	m.state, m.history, m.actors = new(w.Save()), w.history, w.actors
@@ -216,11 +232,14 @@ func (all *milestones) outcomeOf(m *runner.Method, r *fsm.Result, failed bool) *
 	if failed { // several checks may return the same error, such as false
 		key = value.Mix(key, uint64(w.coverage.path))
 	}
+
+	// Beyond maxOutcomes, a method's new outcomes share two milestones: one for successes and one for errors.
 	if len(*known) >= maxOutcomes && all.byKey[value.Mix(key, uint64(kindOutcome))] == nil {
 		if key = uint64(m.Center) << 1; failed {
 			key++
 		}
 	}
+
 	outcome := all.find(kindOutcome, key)
 	if outcome.method == nil && len(*known) < maxOutcomes {
 		*known = append(*known, outcome)
@@ -242,6 +261,7 @@ func (all *milestones) outcomeHash(r *fsm.Result, failed bool) uint64 {
 			h = value.Mix(h, uint64(b))
 		}
 	}
+
 	addText(r.Text)
 	for _, p := range w.Stats.Messages.Decode(r.Reply).Parts {
 		switch p.Type.Kind {
@@ -258,74 +278,82 @@ func (all *milestones) outcomeHash(r *fsm.Result, failed bool) uint64 {
 	return h
 }
 
-// scoreOf estimates how promising the state of m is. A method counts for more the more moves it needs before it. The
-// last two moves count most, and a long history counts against it.
+// scoreOf estimates how promising the state of m is. It sums the depths of the distinct methods in the history, where a
+// depth is the number of moves that a method needs to succeed. A pair counts only as much as its shallower method
+// allows, and a long history lowers the score.
 func (all *milestones) scoreOf(m *milestone) float64 {
 	w := all.w
 	var centers []int
 	sum, least := 1.0, 6.0
-	for h := m.history; h != nil && (m.short || len(centers) < 3); h = h.older {
+
+	// An unshortened history may have needless moves, so only its three newest methods count.
+	for h := m.history; h != nil && (m.shortened || len(centers) < 3); h = h.older {
 		center := h.call.target.Center
 		depth := float64(max(min(w.methods[center].depth, 6), 1))
-		if m.history.length-h.length < 2 && h.call.target != w.event && m.kind == kindPair {
+		if m.history.length-h.length < 2 && h.call.target != w.eventMethod && m.kind == kindPair {
 			least = min(least, depth)
 		}
 		if !slices.Contains(centers, center) {
 			centers, sum = append(centers, center), sum+depth
 		}
 	}
-	if m.kind == kindGap {
-		sum = (sum + 10) * (m.peak + 0.1)
+
+	if m.kind == kindDistance {
+		sum = (sum + 10) * (m.bestCloseness + 0.1)
 	}
-	if repeats := float64(m.history.len() - len(centers)); m.short && m.kind == kindPath && repeats <= 3 {
+	if repeats := float64(m.history.len() - len(centers)); m.shortened && m.kind == kindPath && repeats <= 3 {
 		sum += 2 * repeats
-	} else if m.short {
+	} else if m.shortened {
 		sum *= min(1, float64(len(centers)+3)/float64(m.history.len()+1))
 	}
 	return sum * least / 6
 }
 
-// pick returns the milestone at which the next walk starts, or nil.
+// pick returns the milestone at which the next walk starts, or nil for a start elsewhere. Errors of methods that have
+// never succeeded get extra energy, which falls with each pick.
 func (all *milestones) pick() *milestone {
 	w := all.w
 	g := w.generator
-	if blocked := all.blocked(); blocked != nil && g.WithProbability(4+1000/(50+blocked.picks)) {
+	if blocked := all.pickBlocked(); blocked != nil && g.WithProbability(4+1000/(50+blocked.picks)) {
 		return blocked
 	}
-	kind := g.Weighted([]int{kindOutcome: 15, kindPair: 35, kindPath: 28, kindGap: 12, milestoneKinds: 10})
-	if kind == int(kindGap) && len(all.byKind[kind]) == 0 {
+
+	kind := g.Weighted([]int{kindOutcome: 15, kindPair: 35, kindPath: 28, kindDistance: 12, milestoneKinds: 10})
+	if kind == int(kindDistance) && len(all.byKind[kind]) == 0 {
 		kind = int(kindPath)
 	}
 	if kind == int(milestoneKinds) {
 		return nil
 	}
-	return all.rare(all.byKind[kind])
+	return all.pickRare(all.byKind[kind])
 }
 
-// raise keeps the current state in m if height is a new peak, and reports whether it did.
-func (all *milestones) raise(m *milestone, height float64) bool {
+// saveIfCloser stores the current state in m if closeness is a new best, or equals the best with a shorter history, or
+// if m has no state. It reports whether it did.
+func (all *milestones) saveIfCloser(m *milestone, closeness float64) bool {
 	w := all.w
-	if all.sought != nil {
-		return height >= m.peak && all.reach(m)
+	if all.beingShortened != nil {
+		return closeness >= m.bestCloseness && all.recordHit(m)
 	}
-	shorter := height == m.peak && w.history.len() < m.history.len()
-	if m.state != nil && height <= m.peak && !shorter || !all.keep(m) {
+
+	shorter := closeness == m.bestCloseness && w.history.len() < m.history.len()
+	if m.state != nil && closeness <= m.bestCloseness && !shorter || !all.saveState(m) {
 		return false
 	}
-	m.peak, m.short = height, m.short && shorter
+	m.bestCloseness, m.shortened = closeness, m.shortened && shorter
 	m.score = all.scoreOf(m)
 	return true
 }
 
-// reachError is like reach for the outcome of a failed call. While the call's method seldom succeeds, the outcome keeps
-// the state in which the call came closest.
-func (all *milestones) reachError(t tried) bool {
+// recordErrorHit is like recordHit for the outcome of a failed call. While the call's method seldom succeeds, the
+// outcome keeps the state in which the call came closest to passing its check.
+func (all *milestones) recordErrorHit(t tryResult) bool {
 	m := t.outcome
-	if m.method.successes >= rareHits || t.closeness == m.peak {
-		return all.reach(m)
+	if m.method.successes >= rareHits || t.closeness == m.bestCloseness {
+		return all.recordHit(m)
 	}
-	if all.sought == nil {
+	if all.beingShortened == nil {
 		m.hits++
 	}
-	return all.raise(m, t.closeness)
+	return all.saveIfCloser(m, t.closeness)
 }

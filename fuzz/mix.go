@@ -10,39 +10,42 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// mixer is the strategy that combines the recorded logs of a raft.FSM. Each test builds only the state that it needs,
-// so a bug may take the entries of several.
+// mixer is the strategy that splices and mutates the recorded logs of a raft.FSM. Each unit test builds only the state
+// that it needs, so a bug may need the entries of several tests. In this file, an entry is a log entry: a call of
+// Apply.
 type mixer struct {
-	// logs has the recorded calls, without labels.
-	logs    [][]sequence.Step
-	groups  []*entryGroup
-	groupOf map[uint64]*entryGroup
-	// plural has the groups with more than one entry.
-	plural []*entryGroup
+	// logs has the steps of each recorded log, without labels.
+	logs   [][]sequence.Step
+	groups []*entryGroup
+	// groupByPath has the same elements as groups, by userCoverage.path.
+	groupByPath map[uint64]*entryGroup
+	// multiEntryGroups has the groups with more than one distinct entry.
+	multiEntryGroups []*entryGroup
 }
 
-// entryGroup holds the entries that took one path through the user's code. That stands in for their kind, which may be
-// unknown, so that a thousand puts do not hide one delete.
+// entryGroup holds the entries that took one path through the user's code. The path stands in for the kind of command,
+// which may be unknown. Choosing a group first keeps a thousand puts from hiding one delete.
 type entryGroup struct {
 	// entries are distinct.
 	entries []sequence.Step
-	// places are those of all occurrences. untried has the indexes of those that mixer.grown is still to use.
-	places  []logPlace
+	// positions has every occurrence of the entries in a log.
+	positions []logPosition
+	// untried has the indexes of the positions that logWithExtraEntries has not used yet.
 	untried []int
 }
 
-// logPlace is a position in a log.
-type logPlace struct {
+// logPosition is the index of a step in a log.
+type logPosition struct {
 	log []sequence.Step
 	at  int
 }
 
-// maxPiece limits the entries that a sequence takes from a log at once.
-const maxPiece = 48
+// maxSegment limits the consecutive entries that a sequence takes from a log.
+const maxSegment = 48
 
 // seed runs each log as it is, and groups its entries.
 func (m *mixer) seed(w *worker) error {
-	m.groupOf = map[uint64]*entryGroup{}
+	m.groupByPath = map[uint64]*entryGroup{}
 	for _, r := range w.search.recordings {
 		for _, f := range r.logs {
 			if w.done() {
@@ -56,11 +59,12 @@ func (m *mixer) seed(w *worker) error {
 	return nil
 }
 
+// addLog runs one recorded log from w.base, and adds its entries to their groups.
 func (m *mixer) addLog(w *worker, r *recording, steps []sequence.Step) error {
 	w.search.runningLogs.Add(1)
 	defer w.search.runningLogs.Add(-1)
 
-	log := w.enabled(steps)
+	log := w.withoutDisabledFaults(steps)
 	for i := range log {
 		log[i].Label = 0
 		log[i].References = nil
@@ -75,21 +79,21 @@ func (m *mixer) addLog(w *worker, r *recording, steps []sequence.Step) error {
 		w.Executed = executed
 
 		if r.isEntry(log[i]) {
-			m.addEntry(w, logPlace{log, i})
+			m.addEntry(w, logPosition{log, i})
 		}
 	}
 	return err
 }
 
-// addEntry adds the entry that w has just applied.
-func (m *mixer) addEntry(w *worker, p logPlace) {
-	group := m.groupOf[w.own.path]
+// addEntry adds the entry that w has just applied to the group of its path. Later arguments may reuse its values.
+func (m *mixer) addEntry(w *worker, p logPosition) {
+	group := m.groupByPath[w.userCoverage.path]
 	if group == nil {
 		group = &entryGroup{}
-		m.groupOf[w.own.path] = group
+		m.groupByPath[w.userCoverage.path] = group
 		m.groups = append(m.groups, group)
 	}
-	group.places = append(group.places, p)
+	group.positions = append(group.positions, p)
 
 	s := p.log[p.at]
 	if hasCall(group.entries, &s) {
@@ -97,7 +101,7 @@ func (m *mixer) addEntry(w *worker, p logPlace) {
 	}
 	group.entries = append(group.entries, s)
 	if len(group.entries) == 2 {
-		m.plural = append(m.plural, group)
+		m.multiEntryGroups = append(m.multiEntryGroups, group)
 	}
 
 	if kind, typed := w.generator.commandOf(s); kind != nil {
@@ -109,8 +113,8 @@ func hasCall(steps []sequence.Step, s *sequence.Step) bool {
 	return slices.ContainsFunc(steps, func(other sequence.Step) bool { return other.SameCall(s) })
 }
 
-// weight implements strategy. It is high unless most kinds of generated commands succeed. Their format may be unknown,
-// or known only in part, as with extensions of protobuf.
+// weight implements strategy. It is high unless most kinds of generated commands succeed. Generated commands fail if
+// their format is unknown, or known only in part, as with extensions of protobuf.
 func (m *mixer) weight(w *worker) uint64 {
 	if len(m.groups) == 0 {
 		return 0
@@ -135,14 +139,14 @@ func (m *mixer) weight(w *worker) uint64 {
 func (m *mixer) explore(w *worker) error {
 	g := w.generator
 	g.newProfile(0)
-	if len(m.plural) > 0 && g.WithProbability(60) {
-		if err := w.start(0); err != nil {
+	if len(m.multiEntryGroups) > 0 && g.WithProbability(60) {
+		if err := w.startSequence(0); err != nil {
 			return err
 		}
-		return w.steps(m.grown(g))
+		return w.steps(m.logWithExtraEntries(g))
 	}
 
-	// The corpus has the beginnings of the logs, with their own indexes.
+	// The corpus has prefixes of the logs, in which the entries have their recorded indexes.
 	var err error
 	if len(w.corpus) > 0 && g.WithProbability(60) {
 		e := w.pickEntry()
@@ -156,26 +160,26 @@ func (m *mixer) explore(w *worker) error {
 
 	indexPercent := generate.Pick(g, []int{0, 0, 50})
 	for pieces := 1 + g.IntN(3); pieces > 0 && err == nil; pieces-- {
-		err = w.stepsWithIndexes(m.piece(g), indexPercent)
+		err = w.stepsWithIndexes(m.randomSegment(g), indexPercent)
 	}
 	if err != nil {
 		return err
 	}
-	return w.finish(generate.Pick(g, []int{0, 0, 1, 4}))
+	return w.endSequence(generate.Pick(g, []int{0, 0, 1, 4}))
 }
 
-// grown returns a log in which an entry is followed by others of its kind. The rest of the test so meets more nodes,
-// keys or sessions than its author gave it.
-func (m *mixer) grown(g *generator) []sequence.Step {
-	group := generate.Pick(g, m.plural)
+// logWithExtraEntries returns a part of a log in which one entry is followed by others of its group. The rest of the
+// test then meets more nodes, keys or sessions than its author gave it.
+func (m *mixer) logWithExtraEntries(g *stepGenerator) []sequence.Step {
+	group := generate.Pick(g, m.multiEntryGroups)
 	if len(group.untried) == 0 {
-		group.untried = g.Perm(len(group.places))
+		group.untried = g.Perm(len(group.positions))
 	}
-	p := group.places[group.untried[0]]
+	p := group.positions[group.untried[0]]
 	group.untried = group.untried[1:]
 
-	before := p.log[max(p.at-maxPiece, 0) : p.at+1]
-	after := p.log[p.at+1 : min(p.at+maxPiece, len(p.log))]
+	before := p.log[max(p.at-maxSegment, 0) : p.at+1]
+	after := p.log[p.at+1 : min(p.at+maxSegment, len(p.log))]
 
 	// An entry that the log has already would mostly be refused, or change nothing.
 	var added []sequence.Step
@@ -186,16 +190,16 @@ func (m *mixer) grown(g *generator) []sequence.Step {
 		}
 	}
 	if added == nil {
-		added = append(added, m.draw(g))
+		added = append(added, m.randomEntry(g))
 	}
 	return slices.Concat(before, added, after)
 }
 
-// piece returns some random entries, or a part of a log with a few changes.
-func (m *mixer) piece(g *generator) (steps []sequence.Step) {
+// randomSegment returns some random entries, or a part of a log with a few mutations.
+func (m *mixer) randomSegment(g *stepGenerator) (steps []sequence.Step) {
 	if g.WithProbability(30) {
 		for range g.LogUniform(1, 12) {
-			steps = append(steps, m.draw(g))
+			steps = append(steps, m.randomEntry(g))
 		}
 		return steps
 	}
@@ -205,9 +209,9 @@ func (m *mixer) piece(g *generator) (steps []sequence.Step) {
 		log = log[g.IntN(len(log)):]
 	}
 	changes := generate.Pick(g, []int{0, 10, 30})
-	for _, s := range log[:min(len(log), maxPiece)] {
+	for _, s := range log[:min(len(log), maxSegment)] {
 		if g.WithProbability(changes) {
-			steps = append(steps, m.changed(g, s)...)
+			steps = append(steps, m.mutateStep(g, s)...)
 		} else {
 			steps = append(steps, s)
 		}
@@ -215,32 +219,33 @@ func (m *mixer) piece(g *generator) (steps []sequence.Step) {
 	return steps
 }
 
-// changed returns the steps that take the place of s.
-func (m *mixer) changed(g *generator, s sequence.Step) []sequence.Step {
+// mutateStep returns the steps that replace s: it deletes s, replaces it, inserts an entry, or mutates its command.
+func (m *mixer) mutateStep(g *stepGenerator, s sequence.Step) []sequence.Step {
 	switch g.IntN(6) {
 	case 0:
 		return nil
 	case 1:
-		return []sequence.Step{m.draw(g)} // later entries keep their indexes
+		return []sequence.Step{m.randomEntry(g)} // later entries keep their indexes
 	case 2:
-		return []sequence.Step{m.draw(g), s}
+		return []sequence.Step{m.randomEntry(g), s}
 	case 3:
-		return []sequence.Step{s, g.varied(s)}
+		return []sequence.Step{s, g.mutatedEntry(s)}
 	}
-	return []sequence.Step{g.varied(s)}
+	return []sequence.Step{g.mutatedEntry(s)}
 }
 
-// draw returns a random entry, which is sometimes varied. There must be one.
-func (m *mixer) draw(g *generator) sequence.Step {
+// randomEntry returns an entry of a random group, sometimes mutated. m must have a group.
+func (m *mixer) randomEntry(g *stepGenerator) sequence.Step {
 	s := generate.Pick(g, generate.Pick(g, m.groups).entries)
 	if g.WithProbability(30) {
-		return g.varied(s)
+		return g.mutatedEntry(s)
 	}
 	return s
 }
 
-// varied returns an entry with another value in its command. It returns s itself if that has no known format.
-func (g *generator) varied(s sequence.Step) sequence.Step {
+// mutatedEntry returns the entry s with one value of its command changed. It returns s itself if the command has no
+// known format.
+func (g *stepGenerator) mutatedEntry(s sequence.Step) sequence.Step {
 	if kind, typed := g.commandOf(s); kind != nil {
 		s.Method = kind.Name
 		s.Arg = g.Mutated(&kind.Signature, typed)
@@ -248,8 +253,8 @@ func (g *generator) varied(s sequence.Step) sequence.Step {
 	return s
 }
 
-// stepsWithIndexes runs steps, and gives the index of a recent entry to about the given percentage of them. Machines use
-// indexes as IDs and versions, and a recorded one is stale as soon as its entry has moved.
+// stepsWithIndexes applies steps, and writes the log index of a recent entry into about the given percentage of their
+// commands. Machines use indexes as IDs and versions, and a recorded index is stale as soon as its entry has moved.
 func (w *worker) stepsWithIndexes(steps []sequence.Step, percent int) error {
 	for _, s := range steps {
 		if w.generator.WithProbability(percent) {
@@ -262,9 +267,9 @@ func (w *worker) stepsWithIndexes(steps []sequence.Step, percent int) error {
 	return nil
 }
 
-// withIndex returns an entry in which one 64-bit integer is the index of one of the latest calls. It returns s itself
-// if that has no such integer, or no known format.
-func (g *generator) withIndex(s sequence.Step, calls *value.Call) sequence.Step {
+// withIndex returns the entry s with one 64-bit integer replaced by the log index of one of the latest calls. It
+// returns s itself if the command has no such integer, or no known format.
+func (g *stepGenerator) withIndex(s sequence.Step, calls *value.Call) sequence.Step {
 	for calls != nil && calls.Older != nil && g.WithProbability(50) {
 		calls = calls.Older
 	}
@@ -289,7 +294,7 @@ func (g *generator) withIndex(s sequence.Step, calls *value.Call) sequence.Step 
 
 // commandOf returns the kind of an entry's command, and its values as an argument of that kind. It returns nil if the
 // entry has no known format.
-func (g *generator) commandOf(s sequence.Step) (kind *runner.Method, typed []byte) {
+func (g *stepGenerator) commandOf(s sequence.Step) (kind *runner.Method, typed []byte) {
 	a := g.r.App(s.Canister)
 	if a == nil || a.Last.ByName[s.Method] == nil {
 		return nil, nil

@@ -13,25 +13,30 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 )
 
-// nativePhase is the part of a search that learns from unit tests (see package proposal). What it runs may differ
-// between two searches with one seed. So it has workers of its own, the judges, and tells the others nothing: they
-// only pause during its turns, which changes none of their steps.
+// nativePhase is the part of a search that learns from a Go package's unit tests (see package proposal). It remixes
+// their calls in a native test binary, and replays promising sequences in the module.
+//
+// What it runs may differ between two searches with one seed. So it has workers of its own, and shares nothing with the
+// ordinary workers. The two take turns: the ordinary workers pause during a turn of this phase, which changes none of
+// their steps.
 type nativePhase struct {
 	*search
-	// apps are the packages that may have tests. The first turn opens their sources.
-	apps    []*runner.App
-	opened  bool
-	sources []*proposal.Source
-	judges  []*judge
-	// nextTurn is the time of the search at which another turn is due.
+	// apps are the packages that may have tests.
+	apps []*runner.App
+	// opened is set once the first turn has recorded the tests.
+	opened bool
+	// sources has the recorded tests of each package that has any.
+	sources       []*proposal.Source
+	nativeWorkers []*nativeWorker
+	// nextTurn is the time on the search's clock at which another turn is due.
 	nextTurn time.Duration
 }
 
 const (
-	// The workers first take headStart steps each, or a quarter of the duration. A shallow bug so needs no further
-	// build, and repeats from its seed.
+	// headStart is the number of steps that each ordinary worker takes before the first turn, unless a quarter of the
+	// duration passes first. A shallow bug thus needs no further build, and repeats from its seed.
 	headStart = 2000
-	// Turns grow with the search, since each process of the native search starts anew.
+	// Turns grow with the search between these bounds, since each process of the native search starts anew.
 	shortestTurn, longestTurn = 10 * time.Second, time.Minute
 )
 
@@ -45,9 +50,9 @@ func (s *search) newNativePhase() *nativePhase {
 	return n
 }
 
-// follow takes a turn if one is due, so that the phase gets about half of the time. It is called while the workers
-// search. A search with only a limit on its steps must repeat, and so has its only turn in finish.
-func (n *nativePhase) follow(ctx context.Context, p runner.Progress) error {
+// takeTurnIfDue takes a turn if one is due, so that the phase gets about half of the time. It is called while the
+// workers search. A search that is limited only by steps must be repeatable, and so has its only turn in finish.
+func (n *nativePhase) takeTurnIfDue(ctx context.Context, p runner.Progress) error {
 	o, elapsed := &n.options, time.Since(n.began)
 	isAhead := p.Steps >= headStart*uint64(o.Jobs) || o.Duration > 0 && elapsed >= o.Duration/4
 	if o.Duration == 0 && o.Steps > 0 || !isAhead || elapsed < n.nextTurn {
@@ -68,8 +73,8 @@ func (n *nativePhase) follow(ctx context.Context, p runner.Progress) error {
 	return err
 }
 
-// finish takes the last turn, after the workers have taken their steps. Its own limit on steps should end it, but a
-// program that computes much is not much faster natively.
+// finish takes the last turn, after the workers have taken their steps. The phase's own limit on steps should end the
+// turn. The turn has a time limit too, since a program that computes much is not much faster natively.
 func (n *nativePhase) finish(ctx context.Context) error {
 	elapsed := time.Since(n.began)
 	if n.options.Duration > 0 {
@@ -78,9 +83,9 @@ func (n *nativePhase) finish(ctx context.Context) error {
 	return n.takeTurn(ctx, max(2*elapsed, longestTurn))
 }
 
-// takeTurn pauses the workers, and lets the judges work for about the given time.
+// takeTurn pauses the ordinary workers, and lets the native workers run for about the given time.
 func (n *nativePhase) takeTurn(ctx context.Context, length time.Duration) error {
-	if len(n.apps) == 0 || n.limit.Load() == 0 || n.hasViolation() {
+	if len(n.apps) == 0 || n.stepLimit.Load() == 0 || n.hasViolation() {
 		return nil
 	}
 	n.pause.Lock()
@@ -92,16 +97,16 @@ func (n *nativePhase) takeTurn(ctx context.Context, length time.Duration) error 
 		}
 	}
 
-	// A slow program may overrun the turn, which must not cost the workers their share.
-	defer n.discount(time.Now().Add(max(length, 0)))
+	// A slow program may overrun the turn. The excess does not count, or it would cost the other workers their share.
+	defer n.excludeTimeSince(time.Now().Add(max(length, 0)))
 
 	// A violation ends the processes of the other jobs.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var group errgroup.Group
-	for _, j := range n.judges {
+	for _, nw := range n.nativeWorkers {
 		group.Go(func() error {
-			err := j.takeTurn(ctx, length)
+			err := nw.takeTurn(ctx, length)
 			if err != nil || n.hasViolation() {
 				cancel()
 			}
@@ -111,12 +116,12 @@ func (n *nativePhase) takeTurn(ctx context.Context, length time.Duration) error 
 	return group.Wait()
 }
 
-// open records the tests, and starts the judges. Like compiling, that takes none of the search's time.
+// open records the tests, and creates the native workers. Like compiling, that takes none of the search's time.
 func (n *nativePhase) open(ctx context.Context) error {
 	n.opened = true
 	n.phase(PhaseRecording)
 	defer n.phase("")
-	defer n.discount(time.Now())
+	defer n.excludeTimeSince(time.Now())
 
 	var ready []*proposal.Source
 	for _, a := range n.apps {
@@ -126,16 +131,17 @@ func (n *nativePhase) open(ctx context.Context) error {
 	}
 
 	for i := 0; i < n.options.Jobs && len(ready) > 0; i++ {
-		j, err := n.newJudge(i, ready)
+		nw, err := n.newNativeWorker(i, ready)
 		if err != nil {
 			return err
 		}
-		n.judges = append(n.judges, j)
+		n.nativeWorkers = append(n.nativeWorkers, nw)
 	}
 	return nil
 }
 
-// sourceOf returns the source of a, which it opens if need be, or nil.
+// sourceOf returns the recorded tests of a, or nil if a has none. It records them unless an earlier search or
+// Options.Recorded has done so.
 func (n *nativePhase) sourceOf(ctx context.Context, a *runner.App) *proposal.Source {
 	if i := slices.IndexFunc(n.sources, func(s *proposal.Source) bool { return s.App == a }); i >= 0 {
 		return n.sources[i]
@@ -161,12 +167,12 @@ func (n *nativePhase) takeSources(earlier *nativePhase) {
 	earlier.sources = nil
 }
 
-// join adds the judges to the search's workers, once those have ended. Their finds are then shrunk, and their corpus
-// is saved, like any other.
+// join adds the native workers to the search's workers, once all have ended. Their violations are then shrunk, and
+// their corpus is saved, like any other.
 func (n *nativePhase) join() {
-	for _, j := range n.judges {
-		j.Stats.AddChecks(j.verbatim, n.target)
-		n.workers = append(n.workers, j.worker)
+	for _, nw := range n.nativeWorkers {
+		nw.Stats.AddChecks(nw.verbatim, n.target)
+		n.workers = append(n.workers, nw.worker)
 	}
 }
 
@@ -175,19 +181,20 @@ func (n *nativePhase) addTo(result *runner.Result) {
 	result.Recordable = slices.Sorted(maps.Keys(n.options.Packages))
 	for _, source := range n.sources {
 		var jobs []*proposal.Job
-		for _, j := range n.judges {
-			if i := slices.IndexFunc(j.jobs, func(job *proposal.Job) bool { return job.Source == source }); i >= 0 {
-				jobs = append(jobs, j.jobs[i])
+		for _, nw := range n.nativeWorkers {
+			if i := slices.IndexFunc(nw.jobs, func(job *proposal.Job) bool { return job.Source == source }); i >= 0 {
+				jobs = append(jobs, nw.jobs[i])
 			}
 		}
 		result.UnitTests = append(result.UnitTests, source.Summary(jobs))
 	}
 
-	var missed []*runner.Counterexample
-	for _, j := range n.judges {
-		missed = append(missed, j.missed...)
+	// A failure that occurred only natively is a warning, unless a violation has the same subject.
+	var nativeOnly []*runner.Counterexample
+	for _, nw := range n.nativeWorkers {
+		nativeOnly = append(nativeOnly, nw.nativeOnly...)
 	}
-	for _, f := range distinct(missed) {
+	for _, f := range distinct(nativeOnly) {
 		w := n.target.Describe(f)
 		isReported := func(other *runner.Failure) bool { return other.Subject == w.Subject }
 		if !slices.ContainsFunc(result.Violations, isReported) {
@@ -196,10 +203,10 @@ func (n *nativePhase) addTo(result *runner.Result) {
 	}
 }
 
-// hasFound reports whether one of the judges has found f.
+// hasFound reports whether one of the native workers has found f.
 func (n *nativePhase) hasFound(f *runner.Counterexample) bool {
-	return slices.ContainsFunc(n.judges, func(j *judge) bool {
-		return slices.ContainsFunc(j.found, func(own finding) bool { return own.Counterexample == f })
+	return slices.ContainsFunc(n.nativeWorkers, func(nw *nativeWorker) bool {
+		return slices.ContainsFunc(nw.found, func(own finding) bool { return own.Counterexample == f })
 	})
 }
 

@@ -9,13 +9,16 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 )
 
-// play applies calls and a rest, and reports whether they were not cut short. upgrades has the numbers of calls after
-// which it upgrades the program.
-func (j *judge) play(job *proposal.Job, calls []wire.Call, upgrades ...int) (complete bool, err error) {
-	j.isNew = false
-	err = j.runSequence(1<<62, func() error {
-		j.AllowFullFuel()
-		err := j.applyAll(job, calls, upgrades)
+// This file runs the calls of a unit test, or of a sequence that the native search has remixed from tests, as steps in
+// the module (see nativeWorker).
+
+// play applies calls from the base state, and then a rest, which drains pending calls and timers. It reports whether
+// the sequence was not cut short. For each number n in upgrades, it upgrades the program after n calls.
+func (nw *nativeWorker) play(job *proposal.Job, calls []wire.Call, upgrades ...int) (complete bool, err error) {
+	nw.reachedNewCode = false
+	err = nw.runSequence(1<<62, func() error {
+		nw.AllowFullFuel()
+		err := nw.applyAll(job, calls, upgrades)
 		complete = err != runner.ErrCutShort
 		return err
 	})
@@ -24,65 +27,69 @@ func (j *judge) play(job *proposal.Job, calls []wire.Call, upgrades ...int) (com
 
 // playUpgraded is play with an upgrade at the end, and one in the second half: later calls should meet an upgraded
 // state that is not empty.
-func (j *judge) playUpgraded(job *proposal.Job, calls []wire.Call) (complete bool, err error) {
-	return j.play(job, calls, len(calls)-j.generator.IntN(len(calls)/2+1), len(calls))
+func (nw *nativeWorker) playUpgraded(job *proposal.Job, calls []wire.Call) (complete bool, err error) {
+	return nw.play(job, calls, len(calls)-nw.generator.IntN(len(calls)/2+1), len(calls))
 }
 
-func (j *judge) applyAll(job *proposal.Job, calls []wire.Call, upgrades []int) error {
-	err := j.goTo(nil, j.base)
-	steps := job.StepsOf(j.Runner, calls)
-	j.Labels += len(steps)
+// applyAll applies the steps of play. It leaves out waits if time faults are disabled.
+func (nw *nativeWorker) applyAll(job *proposal.Job, calls []wire.Call, upgrades []int) error {
+	err := nw.goTo(nil, nw.base)
+	steps := job.StepsOf(nw.Runner, calls)
+	nw.Labels += len(steps)
 
 	for i := 0; i <= len(steps) && err == nil; i++ {
 		if slices.Contains(upgrades, i) {
-			err = j.upgrade(job.App)
+			err = nw.upgrade(job.App)
 		}
 
 		switch {
 		case err != nil:
 		case i == len(steps):
-			err = j.apply(sequence.Step{Action: sequence.Rest})
-		case steps[i].Action == sequence.Wait && j.Config.Off.Has(sequence.FaultTime):
+			err = nw.apply(sequence.Step{Action: sequence.Rest})
+		case steps[i].Action == sequence.Wait && nw.Config.Off.Has(sequence.FaultTime):
 		case calls[i].Verbatim:
-			err = j.uncounted(func() error { return j.apply(steps[i]) })
+			err = nw.uncounted(func() error { return nw.apply(steps[i]) })
 		default:
-			err = j.apply(steps[i])
+			err = nw.apply(steps[i])
 		}
 	}
 	return err
 }
 
-func (j *judge) upgrade(a *runner.App) error {
-	if c := j.Named(a.Name); c == nil || !j.ShouldUpgrade(a, c) {
+func (nw *nativeWorker) upgrade(a *runner.App) error {
+	if c := nw.Named(a.Name); c == nil || !nw.ShouldUpgrade(a, c) {
 		return nil
 	}
-	j.RetryFullFuel = true
-	j.AllowFullFuel()
-	return j.apply(sequence.Step{Action: sequence.Upgrade, Canister: a.Name})
+	nw.RetryFullFuel = true
+	nw.AllowFullFuel()
+	return nw.apply(sequence.Step{Action: sequence.Upgrade, Canister: a.Name})
 }
 
-// apply is like worker.step. But its entry is saved only if no other worker has reached its code, since a judge has not
-// run the files that the corpus folder has already.
-func (j *judge) apply(s sequence.Step) error {
-	entries, edges := len(j.corpus), j.search.coverage.count()
-	err := j.step(s)
-	if len(j.corpus) > entries {
-		j.corpus[entries].seeded = j.search.coverage.count() == edges
+// apply is like worker.step. But a new corpus entry is saved to the folder only if no other worker has reached its
+// code, since a nativeWorker has not run the files that the folder has already.
+func (nw *nativeWorker) apply(s sequence.Step) error {
+	entries, edges := len(nw.corpus), nw.search.coverage.count()
+	err := nw.step(s)
+	if len(nw.corpus) > entries {
+		nw.corpus[entries].seeded = nw.search.coverage.count() == edges
 	}
-	if hasSucceeded := j.Calls != nil && j.Calls.Label == s.Label; hasSucceeded && j.own.novelty == newEdge {
-		j.isNew = true
+
+	hasSucceeded := nw.Calls != nil && nw.Calls.Label == s.Label
+	if hasSucceeded && nw.userCoverage.novelty == newEdge {
+		nw.reachedNewCode = true
 	}
 	return err
 }
 
-// uncounted applies steps whose calls do not count as the search's.
-func (j *judge) uncounted(apply func() error) error {
-	j.Stats, j.verbatim = j.verbatim, j.Stats
-	defer func() { j.Stats, j.verbatim = j.verbatim, j.Stats }()
+// uncounted calls apply, and counts its calls in verbatim instead of the search's statistics.
+func (nw *nativeWorker) uncounted(apply func() error) error {
+	nw.Stats, nw.verbatim = nw.verbatim, nw.Stats
+	defer func() { nw.Stats, nw.verbatim = nw.verbatim, nw.Stats }()
 	return apply()
 }
 
-// toLastRelease returns the upgrades with which play makes all calls on the release under test, as a native run does.
+// toLastRelease returns the upgrades argument with which play makes all calls on the release under test, as the native
+// search does. If a starts at an older release, that is one upgrade before the first call.
 func toLastRelease(a *runner.App) []int {
 	if a.First == a.Last {
 		return nil

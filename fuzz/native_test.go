@@ -161,7 +161,7 @@ func (v vouchers) testVerbatim(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	j, key := s.native.judges[0], []byte("\x2bThe quick brown fox jumps over the lazy dog")
+	j, key := s.native.nativeWorkers[0], []byte("\x2bThe quick brown fox jumps over the lazy dog")
 	calls := []wire.Call{{Method: "issue", Arg: key, Verbatim: true}, {Method: "issue", Arg: key}}
 	_, err = j.play(j.jobs[0], append(calls, wire.Call{Time: int64(time.Hour)}), 1, 2)
 	s.native.join()

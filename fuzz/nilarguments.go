@@ -10,18 +10,19 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 )
 
-// A nil dereference is only a warning once a sequence has given the program a generated nil pointer. Nearly every long
-// sequence has one, so that would hide the program's own nil pointers. Such a sequence therefore runs again without
-// any, and is a violation if it still fails.
+// Once a sequence has given the program a generated nil pointer, a nil dereference counts only as a warning. Nearly
+// every long sequence has such a pointer, so that rule would hide the program's own nil bugs. A sequence with this
+// warning therefore runs again without generated nil pointers, and is a violation if it still fails.
 
-// nilSuspects has the sequences that are to run again.
+// nilSuspects queues the sequences that are to run again without nil pointers.
 type nilSuspects struct {
 	traces []*sequence.Trace
 	// seen counts the examples of each warning.
 	seen map[runner.Key]uint
 }
 
-// add keeps ever fewer examples of a warning, since a method that needs its argument fails for each nil.
+// add queues the first, second, fourth and so on example of each warning. A method that needs its argument fails for
+// each nil, so most examples are alike.
 func (n *nilSuspects) add(f *runner.Counterexample) {
 	if n.seen == nil {
 		n.seen = map[runner.Key]uint{}
@@ -32,7 +33,7 @@ func (n *nilSuspects) add(f *runner.Counterexample) {
 	}
 }
 
-// repeatWithoutNil runs the suspects so far. Those that it adds wait for the next call.
+// repeatWithoutNil runs the queued sequences. A sequence that is queued meanwhile waits for the next call.
 func (w *worker) repeatWithoutNil() error {
 	traces := w.suspects.traces
 	w.suspects.traces = nil

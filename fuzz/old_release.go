@@ -11,7 +11,8 @@ import (
 )
 
 // OldReleaseError is the error of Search if a canister with OldIsOptional has refused the upgrade from its old release.
-// The search would then hardly reach the release under test, so the caller begins again with Target.WithoutOld.
+// Sequences start on the old release, so the search would hardly reach the release under test. The caller should begin
+// again with Target.WithoutOld.
 type OldReleaseError struct{ Canister, Refusal string }
 
 func (e *OldReleaseError) Error() string {
@@ -19,7 +20,8 @@ func (e *OldReleaseError) Error() string {
 }
 
 // tryOptionalUpgrades upgrades the initial state of each canister with OldIsOptional, and returns any OldReleaseError
-// so far. A violation may end the search before its first upgrade, yet those of twins are saved with this one.
+// so far. It runs before the search, because a violation may end the search before its first upgrade, and a violation
+// that twins find is saved with this upgrade.
 func (s *search) tryOptionalUpgrades(ctx context.Context) error {
 	for _, a := range s.target.Apps {
 		if !a.OldIsOptional || a.First == a.Last {
@@ -35,31 +37,31 @@ func (s *search) tryOptionalUpgrades(ctx context.Context) error {
 			s.abandonsOld(f, nil)
 		}
 	}
-	return s.oldRefused
+	return s.oldReleaseErr
 }
 
-// abandonsOld reports whether the violation f ends the search with an OldReleaseError. file is that of the corpus in
-// which it was found, or nil. If workers run, the caller holds s.mu.
+// abandonsOld reports whether the violation f ends the search with an OldReleaseError, and if so stops the search. file
+// is the corpus file in which f was found, or nil. If workers run, the caller holds s.mu.
 func (s *search) abandonsOld(f *runner.Counterexample, file *corpusFile) bool {
-	// The user's own files are judged first, and fail as in a replay.
+	// A user's own file with an upgrade must fail as it does in a replay. Such files are judged first.
 	isUpgrade := func(step sequence.Step) bool { return step.Action == sequence.Upgrade }
-	if file != nil && file.rank() == ownRank && slices.ContainsFunc(file.saved.Steps, isUpgrade) {
-		s.needsOld = true
+	if file != nil && file.rank() == userRank && slices.ContainsFunc(file.saved.Steps, isUpgrade) {
+		s.keepsOldRelease = true
 	}
 
 	a := s.target.App(f.Canister())
 	isRefusal := f.Problem == sequence.ProblemUpgrade && gobuild.IsRefusal(f.Error())
-	if s.needsOld || !isRefusal || a == nil || !a.OldIsOptional {
+	if s.keepsOldRelease || !isRefusal || a == nil || !a.OldIsOptional {
 		return false
 	}
 
 	// A new search might not find the earlier violations again.
-	if s.oldRefused == nil && len(s.seen) > 0 {
+	if s.oldReleaseErr == nil && len(s.violations) > 0 {
 		return false
 	}
 
 	refusal := strings.TrimPrefix(s.target.Describe(f).Reason, "traps: ")
-	s.oldRefused = &OldReleaseError{Canister: a.Name, Refusal: strings.TrimPrefix(refusal, "canister trapped: ")}
-	s.limit.Store(0)
+	s.oldReleaseErr = &OldReleaseError{Canister: a.Name, Refusal: strings.TrimPrefix(refusal, "canister trapped: ")}
+	s.stepLimit.Store(0)
 	return true
 }

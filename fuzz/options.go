@@ -7,12 +7,13 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 )
 
-// Options control a search.
+// Options control a search, which is one run of the fuzzer.
 type Options struct {
 	Seed uint64
-	// Steps and Duration end the search, whichever comes first. 0 means no limit. Steps does not count the steps of
-	// bursts and of the native phase, which come on top.
-	Steps    uint64
+	// Steps ends the search after that many steps; 0 means no limit. The steps of bursts and of the native phase come
+	// on top.
+	Steps uint64
+	// Duration ends the search after that time, unless Steps has ended it before; 0 means no limit.
 	Duration time.Duration
 	// Jobs is the number of workers, at least 1.
 	Jobs int
@@ -20,11 +21,13 @@ type Options struct {
 	KeepGoing bool
 	// Corpus is the folder that keeps sequences between searches; "" for none.
 	Corpus string
-	// CorpusJudged is set if a search of the same target has just written Corpus. Its files are then only seeds.
+	// CorpusJudged is set if a search of the same target has just written Corpus. The files then serve only as seeds,
+	// and are not replayed as regression tests.
 	CorpusJudged bool
 	// JudgedElsewhere has the paths of the files in Corpus that the search leaves to its caller.
 	JudgedElsewhere []string
-	// BriefTwins spends about a tenth of the time on twins of Go packages, and notes a dependence that they show.
+	// BriefTwins spends about a tenth of the time on comparing two instances (twins) of each Go package. A dependence
+	// on map order, random numbers or the clock becomes a note in the result.
 	BriefTwins bool
 	// Packages has the directories of the Go packages whose unit tests the search may run, by their canisters' names.
 	Packages map[string]string
@@ -47,17 +50,17 @@ const (
 // guided reports whether the search measures coverage.
 func (o *Options) guided() bool { return !o.Without.Has(TechniqueGuidance) }
 
-// saves reports whether the search saves states.
-func (o *Options) saves() bool { return o.guided() && !o.Without.Has(TechniqueStates) }
+// savesStates reports whether the search saves states, to resume from them without a replay.
+func (o *Options) savesStates() bool { return o.guided() && !o.Without.Has(TechniqueStates) }
 
-// Cranelift's code makes a search of a Go program about 1.4 times as fast as Winch's. Up to these limits, that gains
-// less than the compiler takes.
+// The optimizing compiler (Cranelift) makes a search of a Go program about 1.4 times as fast as the baseline compiler
+// (Winch). In a search within these limits, that saves less time than the slower compilation costs.
 const (
 	shortSteps    = 45_000
 	shortDuration = 20 * time.Second
 )
 
-// level returns the compiler's level for the search.
+// level returns the optimization level at which the search compiles its modules.
 func (o *Options) level() canister.OptLevel {
 	fewSteps := o.Steps > 0 && o.Steps <= shortSteps
 	littleTime := o.Duration > 0 && o.Duration <= shortDuration

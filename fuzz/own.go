@@ -11,32 +11,35 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/gosymbol"
 )
 
-// ownCoverage is the part of a worker's coverage that lies in the user's own Go packages. Libraries have many more
-// edges, and reach new ones whenever a UUID has another digit, so the user's would be lost among them.
-type ownCoverage struct {
-	// all observes the same executions afterwards.
+// userCoverage is the part of a worker's edge coverage that lies in the user's own Go packages. Libraries have many
+// more edges, and reach new ones whenever a UUID has another digit, so the user's edges would be lost among them.
+type userCoverage struct {
+	// all is the observer of all code, which gets each execution next.
 	all     canister.Observer
-	modules map[*canister.Module]*ownEdges
+	modules map[*canister.Module]*userEdges
 
-	// The following fields describe the executions since the last reset. The first of those is a step's call, and the
-	// others check its invariants.
-	novelty    novelty
+	// novelty is the highest novelty in the user's code since the last reset.
+	novelty novelty
+	// executions counts the executions since the last reset. The first is a step's call, and the others check
+	// invariants.
 	executions int
-	// path identifies the edges that the call took, and depth counts them.
-	path  uint64
+	// path is a hash of the user's edges that the call took.
+	path uint64
+	// depth is the number of edges in path.
 	depth int
 }
 
-// ownEdges are the user's edges in one module.
-type ownEdges struct {
-	// ranges has the first edge of each run, and the one after its last.
+// userEdges are the user's edges in one module.
+type userEdges struct {
+	// ranges has the user's edges as half-open intervals of edge numbers.
 	ranges [][2]int
-	// seen is as in coverage, for the edges in ranges one after another.
+	// seen has the buckets of hit counts, as in coverage.seen, for the edges in ranges one after another.
 	seen []byte
 }
 
-func newOwnEdges(m *canister.Module) *ownEdges {
-	own, count := new(ownEdges), 0
+// newUserEdges finds the edges of the functions in the user's packages. Only a Go package's module has any.
+func newUserEdges(m *canister.Module) *userEdges {
+	own, count := new(userEdges), 0
 	packages, _ := metadata.ParseDeclarations(m.Program.Sections[metadata.DeclarationsSection])
 	if len(packages) == 0 {
 		return own
@@ -58,10 +61,10 @@ func newOwnEdges(m *canister.Module) *ownEdges {
 	return own
 }
 
-func (c *ownCoverage) reset() { c.novelty, c.executions, c.path, c.depth = nothingNew, 0, 0, 0 }
+func (c *userCoverage) reset() { c.novelty, c.executions, c.path, c.depth = nothingNew, 0, 0, 0 }
 
-// lastPath is the runner's Stats.LastPath. Of a repeated call, only the first path is known.
-func (c *ownCoverage) lastPath() runner.Path {
+// lastPath implements the runner's Stats.LastPath. Of a repeated call, only the first execution's path is known.
+func (c *userCoverage) lastPath() runner.Path {
 	if c.executions != 1 {
 		return runner.Path{}
 	}
@@ -69,29 +72,29 @@ func (c *ownCoverage) lastPath() runner.Path {
 }
 
 // Observe implements canister.Observer.
-func (c *ownCoverage) Observe(m *canister.Module, t program.Trace) {
+func (c *userCoverage) Observe(m *canister.Module, t program.Trace) {
 	own := c.modules[m]
 	if own == nil {
-		own = newOwnEdges(m)
+		own = newUserEdges(m)
 		c.modules[m] = own
 	}
 
 	seen := own.seen
 	for _, r := range own.ranges {
-		c.take(r[0], t.Counters[r[0]:r[1]], seen)
+		c.merge(r[0], t.Counters[r[0]:r[1]], seen)
 		seen = seen[r[1]-r[0]:]
 	}
 	c.executions++
 	c.all.Observe(m, t)
 }
 
-// take merges the counters of the edges from first on into seen.
-func (c *ownCoverage) take(first int, counters, seen []byte) {
+// merge merges hit counters into seen. first is the number of the edge that counters[0] counts.
+func (c *userCoverage) merge(first int, counters, seen []byte) {
 	for i := 0; i < len(counters); i++ {
 		for i+8 < len(counters) && binary.LittleEndian.Uint64(counters[i:]) == 0 {
 			i += 8
 		}
-		class := countClass[counters[i]]
+		class := hitCountBucket[counters[i]]
 		if class == 0 {
 			continue
 		}

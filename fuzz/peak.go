@@ -11,24 +11,29 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// pathMilestones counts the way that a successful call took through the code.
+// These heuristics give a walk (see walk.go) feedback beyond edge coverage: the path of a call, the pair of the last
+// two methods, and the branch distances of amounts. Each new path, pair or shortest distance is a milestone: a saved
+// state from which later walks resume.
+
+// pathMilestones counts the path that a successful call took through the code.
 type pathMilestones struct{}
 
-func (pathMilestones) apply(w *walker, tn *turn) (bool, error) {
-	key := value.Mix(value.Mix(0, uint64(tn.last.call.target.Center)), uint64(tn.last.path))
-	w.milestones.reach(w.milestones.find(kindPath, key))
+func (pathMilestones) apply(w *walker, sc *stageContext) (bool, error) {
+	key := value.Mix(value.Mix(0, uint64(sc.last.call.target.Center)), uint64(sc.last.path))
+	w.milestones.recordHit(w.milestones.find(kindPath, key))
 	return false, nil
 }
 
-// pairMilestones counts the success of the newest call in the history after the one before it.
+// pairMilestones counts the pair of the two newest moves in the history.
 type pairMilestones struct{}
 
-func (pairMilestones) apply(w *walker, _ *turn) (bool, error) {
+func (pairMilestones) apply(w *walker, _ *stageContext) (bool, error) {
 	h := w.history
 	if h.older == nil {
 		return false, nil
 	}
 
+	// The key says whether one user made both calls. If both methods need earlier moves, it has the first call's path.
 	key := value.Mix(value.Mix(0, uint64(h.call.target.Center)), uint64(h.older.call.target.Center))
 	if w.methods[h.call.target.Center].depth > 1 && w.methods[h.older.call.target.Center].depth > 1 {
 		key = value.Mix(key, uint64(h.older.path))
@@ -36,48 +41,50 @@ func (pairMilestones) apply(w *walker, _ *turn) (bool, error) {
 	if bytes.Equal(h.call.Caller, h.older.call.Caller) {
 		key++
 	}
-	w.milestones.reach(w.milestones.find(kindPair, key))
+	w.milestones.recordHit(w.milestones.find(kindPair, key))
 	return false, nil
 }
 
-// gap is a comparison of two amounts in a property or a check.
-type gap struct {
-	// key identifies the place in the code, and which amount is greater.
+// branchDistance says how near a comparison of two amounts, in a property or a check, is to changing its result.
+type branchDistance struct {
+	// key identifies the comparison instruction, and which amount is greater.
 	key uint64
-	// closeness is the smaller amount divided by the greater.
+	// closeness is the smaller amount divided by the greater, so 1 means that they are equal.
 	closeness float64
 }
 
-// gapMeter measures how nearly a failed call passed its last comparison of amounts, and the gaps in the properties
-// after a successful one.
-type gapMeter struct {
-	// amountSites holds the places in the code at which amounts are compared.
+// distanceMeter measures how nearly a failed call passed its last comparison of amounts, and the branch distances in
+// the properties after a successful call.
+type distanceMeter struct {
+	// amountSites holds the comparison instructions that have been seen to compare amounts.
 	amountSites map[uint32]bool
 }
 
-func (m *gapMeter) apply(w *walker, tn *turn) (bool, error) {
-	// The call's own comparisons come before w.checksFrom, and those of the invariants after it.
+func (m *distanceMeter) apply(w *walker, sc *stageContext) (bool, error) {
+	// The call's own comparisons come before w.invariantsFrom, and those of the invariants after it.
 	comparisons := w.coverage.comparisons
-	if !tn.last.failed {
-		m.findAmountSites(w, comparisons, tn.last)
-		tn.last.gaps = m.gapsIn(comparisons[w.checksFrom:])
+	if !sc.last.failed {
+		m.findAmountSites(w, comparisons, sc.last)
+		sc.last.distances = m.distancesIn(comparisons[w.invariantsFrom:])
 		return false, nil
 	}
 
-	for _, c := range slices.Backward(comparisons[:w.checksFrom]) {
-		if g, ok := m.gapOf(c); ok && !nearlyEqual(c) {
-			tn.last.closeness = g.closeness
+	for _, c := range slices.Backward(comparisons[:w.invariantsFrom]) {
+		if d, ok := m.distanceOf(c); ok && !nearlyEqual(c) {
+			sc.last.closeness = d.closeness
 			break
 		}
 	}
 	return false, nil
 }
 
-// findAmountSites marks the places at which an operand is a large integer of the call t or of a recent move.
-func (m *gapMeter) findAmountSites(w *walker, comparisons []program.Comparison, t tried) {
+// findAmountSites marks the comparison instructions at which an operand is a large integer of the call t or of a recent
+// move. It samples a quarter of the calls.
+func (m *distanceMeter) findAmountSites(w *walker, comparisons []program.Comparison, t tryResult) {
 	if !w.generator.WithProbability(25) {
 		return
 	}
+
 	facts := slices.Concat(w.Stats.Messages.Facts(t.call.Arg), w.ReplyFacts(t.reply))
 	if h := w.recentMove(); h != nil {
 		facts = append(facts, h.facts...)
@@ -91,6 +98,7 @@ func (m *gapMeter) findAmountSites(w *walker, comparisons []program.Comparison, 
 			amounts = append(amounts, uint64(n.Int64()))
 		}
 	}
+
 	isAmount := func(operand uint64) bool { // with a few low bits for a compiler's tag
 		return slices.ContainsFunc(amounts, func(n uint64) bool {
 			shift := bits.Len64(operand) - bits.Len64(n)
@@ -98,7 +106,7 @@ func (m *gapMeter) findAmountSites(w *walker, comparisons []program.Comparison, 
 		})
 	}
 	for _, c := range comparisons {
-		if !nearlyEqual(c) && min(c.A, c.B) > 100*trifle && (isAmount(c.A) || isAmount(c.B)) {
+		if !nearlyEqual(c) && min(c.A, c.B) > 100*tinyAmount && (isAmount(c.A) || isAmount(c.B)) {
 			m.amountSites[c.Site] = true
 		}
 	}
@@ -108,54 +116,58 @@ func (m *gapMeter) findAmountSites(w *walker, comparisons []program.Comparison, 
 // forms, as in a check for overflow.
 func nearlyEqual(c program.Comparison) bool { return max(c.A, c.B)-min(c.A, c.B) <= c.A>>10 }
 
-// maxAmountOperand excludes most timestamps, hashes and digits of big integers from gaps.
+// maxAmountOperand excludes most timestamps, hashes and digits of big integers from branch distances.
 const maxAmountOperand = 1 << 55
 
-// gapOf returns the gap of c, if it compares two amounts.
-func (m *gapMeter) gapOf(c program.Comparison) (g gap, ok bool) {
+// distanceOf returns the branch distance of c, if c compares two amounts.
+func (m *distanceMeter) distanceOf(c program.Comparison) (d branchDistance, ok bool) {
 	least, most := min(c.A, c.B), max(c.A, c.B)
-	if least <= 10*trifle || most > maxAmountOperand || !m.amountSites[c.Site] {
-		return g, false
+	if least <= 10*tinyAmount || most > maxAmountOperand || !m.amountSites[c.Site] {
+		return d, false
 	}
 	key := uint64(c.Site)<<2 + uint64(1+cmp.Compare(c.A, c.B))
-	return gap{key: key, closeness: float64(least) / float64(most)}, true
+	return branchDistance{key: key, closeness: float64(least) / float64(most)}, true
 }
 
-// gapsIn returns the narrowest gap with each key. It returns nil only if there are no comparisons.
-func (m *gapMeter) gapsIn(comparisons []program.Comparison) (gaps []gap) {
+// distancesIn returns the shortest branch distance with each key. It returns nil only if there are no comparisons.
+func (m *distanceMeter) distancesIn(comparisons []program.Comparison) (distances []branchDistance) {
 	if len(comparisons) > 0 {
-		gaps = []gap{}
+		distances = []branchDistance{}
 	}
 	for _, c := range comparisons {
-		g, ok := m.gapOf(c)
+		d, ok := m.distanceOf(c)
 		if !ok {
 			continue
 		}
-		if i := slices.IndexFunc(gaps, func(old gap) bool { return old.key == g.key }); i < 0 {
-			gaps = append(gaps, g)
+		if i := slices.IndexFunc(distances, func(old branchDistance) bool { return old.key == d.key }); i < 0 {
+			distances = append(distances, d)
 		} else {
-			gaps[i].closeness = max(gaps[i].closeness, g.closeness)
+			distances[i].closeness = max(distances[i].closeness, d.closeness)
 		}
 	}
-	return gaps
+	return distances
 }
 
-// gapMilestones keeps the current state for each gap that the newest move has changed, if its method has never left it
-// so narrow. The narrowest gap may be a dead end, so it keeps one state each for one, two and more callers of the
-// method.
-type gapMilestones struct{}
+// distanceMilestones saves the current state for each branch distance that the newest move has changed, if its method
+// has never left that distance so short. The closest state may be a dead end, so there is one milestone each for one,
+// two and more callers of the method.
+type distanceMilestones struct{}
 
-func (gapMilestones) apply(w *walker, _ *turn) (bool, error) {
+func (distanceMilestones) apply(w *walker, _ *stageContext) (bool, error) {
+	// Compare with the previous call, and skip waits and upgrades.
 	h, before := w.history, w.history.older
-	for before != nil && before.call.target == w.event && before.call.Action != sequence.Call {
+	for before != nil && before.call.target == w.eventMethod && before.call.Action != sequence.Call {
 		before = before.older
 	}
-	for _, g := range h.gaps {
-		if before != nil && (before.gaps == nil || slices.Contains(before.gaps, g)) {
+	for _, d := range h.distances {
+		if before != nil && (before.distances == nil || slices.Contains(before.distances, d)) {
 			continue
 		}
-		m := w.milestones.find(kindGap, value.Mix(value.Mix(uint64(h.callers(3)), g.key), uint64(h.call.target.Center)))
-		if old := m.peak; w.milestones.raise(m, g.closeness) && g.closeness > old+0.02 {
+
+		// A clear gain halves the milestone's picks, so that more walks start there.
+		m := w.milestones.find(kindDistance,
+			value.Mix(value.Mix(uint64(h.callers(3)), d.key), uint64(h.call.target.Center)))
+		if old := m.bestCloseness; w.milestones.saveIfCloser(m, d.closeness) && d.closeness > old+0.02 {
 			m.picks /= 2
 		}
 	}

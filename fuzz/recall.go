@@ -10,8 +10,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// among returns a random one of the facts that match, or nil.
-func (v *valuer) among(facts []value.Fact, match func(*value.Fact) bool) (chosen *value.Fact) {
+// This file derives amounts and waits from the facts of the current sequence. A fact is one value in an earlier
+// argument or reply, such as a balance or a deadline. Values near such a fact often lie at a boundary of the
+// application's logic.
+
+// pickFact returns a random fact that matches, or nil.
+func (v *valueGenerator) pickFact(facts []value.Fact, match func(*value.Fact) bool) (chosen *value.Fact) {
 	n := 0
 	for i := range facts {
 		if match(&facts[i]) {
@@ -23,11 +27,11 @@ func (v *valuer) among(facts []value.Fact, match func(*value.Fact) bool) (chosen
 	return chosen
 }
 
-// recall returns a matching fact from the sequence's arguments and replies, or nil. It prefers recent ones.
-func (v *valuer) recall(match func(*value.Fact) bool) (chosen *value.Fact) {
+// recentFact returns a matching fact from the sequence's arguments and replies, or nil. It prefers recent messages.
+func (v *valueGenerator) recentFact(match func(*value.Fact) bool) (chosen *value.Fact) {
 	skip := v.LogUniform(1, value.RecentMessages/2) - 1
 	for l, i := v.r.Values, 0; l != nil && i < 2*value.RecentMessages && skip >= 0; l, i = l.Older, i+1 {
-		if f := v.among(l.Facts(v.r.Stats.Messages), match); f != nil {
+		if f := v.pickFact(l.Facts(v.r.Stats.Messages), match); f != nil {
 			chosen, skip = f, skip-1
 		}
 	}
@@ -39,12 +43,12 @@ var ratios = [][2]int64{{1, 2}, {1, 2}, {1, 3}, {1, 4}, {1, 10}, {1, 100}, {2, 3
 	{101, 100}, {11, 10}, {3, 2}, {2, 1}, {2, 1}, {3, 1}, {10, 1}}
 
 // related changes n to a neighbour, a fraction or a multiple of it, or adds or subtracts an earlier integer.
-func (v *valuer) related(n *big.Int) *big.Int {
+func (v *valueGenerator) related(n *big.Int) *big.Int {
 	switch choice := v.IntN(10); {
 	case choice < 2:
 		return v.Near(n, 100)
 	case choice < 4:
-		if f := v.recall(func(f *value.Fact) bool { return f.Class == value.Integer }); f != nil {
+		if f := v.recentFact(func(f *value.Fact) bool { return f.Class == value.Integer }); f != nil {
 			if other := f.Integer(); other.Cmp(n) < 0 && v.WithProbability(70) {
 				return n.Sub(n, other)
 			}
@@ -55,8 +59,8 @@ func (v *valuer) related(n *big.Int) *big.Int {
 	return n.Quo(n.Mul(n, big.NewInt(ratio[0])), big.NewInt(ratio[1]))
 }
 
-// period returns a duration that may matter to the application: mostly a small multiple of one in its modules.
-func (v *valuer) period() time.Duration {
+// period returns a duration that may matter to the application: mostly a small multiple of a constant in its modules.
+func (v *valueGenerator) period() time.Duration {
 	d := generate.Pick(v, []time.Duration{time.Second, time.Minute, time.Hour, time.Hour, value.Day, value.Day})
 	if len(v.durations) > 0 && v.WithProbability(75) {
 		d = max(generate.Pick(v, v.durations), generate.Pick(v, v.durations))
@@ -68,7 +72,7 @@ func (v *valuer) period() time.Duration {
 var timestampUnits = []time.Duration{time.Nanosecond, time.Millisecond, time.Second}
 
 // untilDeadline returns the time until a future timestamp in an earlier argument or reply, or 0 if there is none.
-func (v *valuer) untilDeadline() time.Duration {
+func (v *valueGenerator) untilDeadline() time.Duration {
 	now := time.Duration(v.r.Explorer.Time())
 	until := func(f *value.Fact) time.Duration {
 		if f.Class == value.Time {
@@ -76,6 +80,8 @@ func (v *valuer) untilDeadline() time.Duration {
 				return max(wait, 0)
 			}
 		}
+
+		// An integer counts as a timestamp if it lies within the next four years in one of the units.
 		if f.Class != value.Integer || len(f.Encoded) < 4 || len(f.Encoded) > 9 {
 			return 0
 		}
@@ -87,14 +93,15 @@ func (v *valuer) untilDeadline() time.Duration {
 		}
 		return 0
 	}
-	if f := v.recall(func(f *value.Fact) bool { return until(f) > 0 }); f != nil {
+
+	if f := v.recentFact(func(f *value.Fact) bool { return until(f) > 0 }); f != nil {
 		return until(f)
 	}
 	return 0
 }
 
 // relevantWait returns a wait that ends at, just before or just after a deadline or a period of the application.
-func (v *valuer) relevantWait() sequence.Step {
+func (v *valueGenerator) relevantWait() sequence.Step {
 	wait := v.period()
 	if v.WithProbability(50) {
 		if until := v.untilDeadline(); until > 0 {
@@ -108,7 +115,8 @@ func (v *valuer) relevantWait() sequence.Step {
 	return sequence.Step{Action: sequence.Wait, Number: max(int64(wait), 1)}
 }
 
-func (v *valuer) canisterPrincipal() []byte {
+// canisterPrincipal returns the principal of a random canister.
+func (v *valueGenerator) canisterPrincipal() []byte {
 	if len(v.r.Canisters) == 0 {
 		return sequence.Outsider
 	}

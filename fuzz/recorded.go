@@ -18,10 +18,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// The valid commands of a raft.FSM come from recorded logs: files of the corpus folder, or else those of its unit tests.
-// Both are judged with the corpus (corpus_judge.go), and then mixed (mix.go).
+// The search cannot guess every command format, so it learns a raft.FSM's valid commands from recorded logs. They are
+// files of the corpus folder, or else are recorded from the package's unit tests. Both kinds are judged with the corpus
+// (corpus_judge.go), and then mixed (mix.go).
 
-// privateMode is that of a file with recorded entries, which may hold secrets.
+// privateMode is the mode of a file with recorded entries, which may hold secrets.
 const privateMode fs.FileMode = 0o600
 
 // SaveRecorded writes a recorded log to a corpus folder, and reports whether it is new there.
@@ -32,8 +33,8 @@ func SaveRecorded(t *runner.Target, corpus string, log *sequence.Sequence) (isNe
 	return missing != nil, fsutil.WriteFile(path, text, privateMode)
 }
 
-// isRecorded reports whether a file of the corpus folder is a recorded log. For other programs than a raft.FSM, the name
-// of a user's file has no meaning.
+// isRecorded reports whether a file of the corpus folder is a recorded log, which its name shows. The name counts only
+// if the file calls a raft.FSM.
 func isRecorded(t *runner.Target, saved *sequence.Sequence, path string) bool {
 	callsFSM := func(s sequence.Step) bool { return t.App(s.Canister) != nil && t.App(s.Canister).FSM != nil }
 	return strings.HasPrefix(filepath.Base(path), sequence.RecordedPrefix) && slices.ContainsFunc(saved.Steps, callsFSM)
@@ -43,8 +44,9 @@ func isRecorded(t *runner.Target, saved *sequence.Sequence, path string) bool {
 type recording struct {
 	app  *runner.App
 	logs []*corpusFile
-	// tests is nil if the logs are files of the corpus folder. skippedTests is then set if there may be tests too.
-	tests        *runner.UnitTests
+	// tests summarizes the recorded unit tests. It is nil if the logs are files of the corpus folder.
+	tests *runner.UnitTests
+	// skippedTests is set if the package may have unit tests, but files of the corpus folder are used instead.
 	skippedTests bool
 }
 
@@ -62,7 +64,7 @@ func (s *search) openRecordings(ctx context.Context) {
 			}
 		}
 
-		// Tests may apply other entries in each run, but a search of recorded files must repeat.
+		// Recorded files take precedence: tests may apply other entries in each run, and a search of files must repeat.
 		dir := s.options.Packages[a.Name]
 		if mayHaveTests := proposal.MayHaveTests(a.Canister, dir); mayHaveTests && r.logs == nil {
 			s.phase(PhaseRecording)
@@ -87,6 +89,7 @@ func (r *recording) recordTests(ctx context.Context, t *runner.Target, tests pro
 	}
 }
 
+// isEntry reports whether s applies a log entry to the recording's machine.
 func (r *recording) isEntry(s sequence.Step) bool {
 	return s.Action == sequence.Call && s.Canister == r.app.Name && s.Method == metadata.ApplyExport
 }
@@ -126,7 +129,8 @@ func (s *search) countLogs() int {
 }
 
 // corpusMode returns the mode of the files that the search adds to the corpus folder. They are private if they may
-// descend from unit tests or a private file. Those of a raft.FSM may descend from the recording of an earlier search.
+// descend from unit tests or a private file. A raft.FSM's files always are, since they may descend from the recording
+// of an earlier search.
 func (s *search) corpusMode() fs.FileMode {
 	isPrivate := func(f *corpusFile) bool { return (f.saved != nil && f.saved.OfTest) || fsutil.IsPrivate(f.path) }
 	hasTests := len(s.native.sources) > 0 || slices.ContainsFunc(s.files, isPrivate)
@@ -136,7 +140,8 @@ func (s *search) corpusMode() fs.FileMode {
 	return 0o666
 }
 
-// addTo describes the recording in a result, after its logs were judged. countFiles does the rest for files.
+// addTo describes the recording in a result, after its logs were judged. For files of the corpus folder, countFiles
+// reports the logs that were not judged.
 func (r *recording) addTo(result *runner.Result) {
 	switch {
 	case r.tests != nil:

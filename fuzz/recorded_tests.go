@@ -18,7 +18,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// RecordedTests holds the recorded unit tests of Go packages, so that one command runs them only once.
+// RecordedTests holds the calls that the unit tests of Go packages have made, so that one command runs the tests only
+// once. A search can reuse them (Options.Recorded), and Save writes them to a corpus folder.
 type RecordedTests struct {
 	target  *runner.Target
 	sources []*proposal.Source
@@ -91,7 +92,7 @@ func (r *RecordedTests) Save(ctx context.Context, corpus string) (all []SavedTes
 	return all, ctx.Err()
 }
 
-// saveSource writes the tests of one package, and completes their description.
+// saveSource writes the tests of one package, and completes their description in saved.
 func (r *RecordedTests) saveSource(ctx context.Context, source *proposal.Source, corpus string,
 	saved *SavedTests) (err error) {
 	engine, err := r.target.NewEngine(false)
@@ -104,6 +105,7 @@ func (r *RecordedTests) saveSource(ctx context.Context, source *proposal.Source,
 		return err
 	}
 	defer func() { err = errors.Join(err, player.Close()) }()
+
 	player.SkipsChecks = func() bool { return true }
 	player.Ended = func() bool { return ctx.Err() != nil }
 
@@ -140,15 +142,17 @@ func (r *RecordedTests) saveSource(ctx context.Context, source *proposal.Source,
 	return nil
 }
 
-// maxSlowFuel bounds the slow calls of one package's tests. Each runs here, and again when the corpus is opened.
+// maxSlowFuel limits the total fuel of the slow calls in one package's tests. Each such call runs here, and again when
+// the corpus is opened.
 const maxSlowFuel = playback.FirstFuel
 
 // slowTests counts the slow calls of the tests that have been played.
 type slowTests struct {
+	// fuel is the total fuel of the slow calls.
 	fuel uint64
 	// methods has the methods with a slow call.
 	methods map[string]bool
-	// cut counts the tests that have ended before a call of such a method, since fuel had reached maxSlowFuel.
+	// cut counts the tests that were ended before a call of such a method, since fuel had reached maxSlowFuel.
 	cut int
 }
 
@@ -160,7 +164,7 @@ func (s *slowTests) add(method string, fuel uint64) {
 }
 
 // playTest runs a test in the module, and returns its steps. It returns nil if no update succeeds, as when the test
-// gives New other arguments: its calls would only displace generated ones.
+// gives New other arguments: such a test's calls would only displace generated calls.
 func playTest(r *runner.Runner, source *proposal.Source, test []wire.Call, slow *slowTests) ([]sequence.Step, error) {
 	if err := r.Restore(&r.First); err != nil {
 		return nil, err

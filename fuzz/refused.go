@@ -11,24 +11,27 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 )
 
-// A failure that needs a value which an unmarshaler refuses is only a warning. But it has ended the search, and its key
-// may be that of a real bug. So a second search follows, whose runners skip every call with such a value. Whatever
-// that finds is a violation. The first search asks the module about no value, since that costs more than a call.
+// The search sends Candid, so it can pass values that the program's JSON unmarshalers refuse, and that no client could
+// send. A failure that needs such a value is only a warning. But it has ended the search, and a real bug may have the
+// same key. So a second search follows, whose runners skip every call with such a value. Whatever that search finds is
+// a violation. The first search asks the module about no value, since asking costs more than a call.
 
-// refusals holds what a second search takes over from the first.
-type refusals struct {
-	// warnings are the violations that have a refused value, and steps has their sequences.
+// firstFindings holds what a second search takes over from the first.
+type firstFindings struct {
+	// warnings are the violations that have a refused value, now as warnings.
 	warnings []*runner.Failure
-	steps    [][]sequence.Step
-	// others are the remaining violations: those of Options.KeepGoing, those in guessed getters, and rows.
+	// steps has the sequence of each warning twice: shrunk, and as it was found.
+	steps [][]sequence.Step
+	// others are the remaining violations: further ones of Options.KeepGoing, violations in guessed getters, and field
+	// differences.
 	others []*runner.Failure
 }
 
-// findRefusals returns nil unless one of the result's violations has a refused value.
-func (s *search) findRefusals(result *runner.Result) (*refusals, error) {
-	found := &refusals{}
+// findRefusals classifies the result's violations. It returns nil unless one of them has a refused value.
+func (s *search) findRefusals(result *runner.Result) (*firstFindings, error) {
+	found := &firstFindings{}
 	for _, v := range result.Violations {
-		if err := s.sortViolation(v, found); err != nil {
+		if err := s.classifyViolation(v, found); err != nil {
 			return nil, err
 		}
 	}
@@ -39,9 +42,9 @@ func (s *search) findRefusals(result *runner.Result) (*refusals, error) {
 	return found, nil
 }
 
-// sortViolation adds v to the warnings or to the others.
-func (s *search) sortViolation(v *runner.Failure, found *refusals) error {
-	w, origin := s.workers[0], s.origins[v]
+// classifyViolation adds v to found.warnings if it has a refused value, and otherwise to found.others.
+func (s *search) classifyViolation(v *runner.Failure, found *firstFindings) error {
+	w, origin := s.workers[0], s.unshrunk[v]
 	shrunk, err := w.Parse("the saved sequence", v.Text)
 	if err != nil {
 		return err
@@ -51,7 +54,7 @@ func (s *search) sortViolation(v *runner.Failure, found *refusals) error {
 		return err
 	}
 
-	// Shrinking may have brought in the value, so the failure must have had one before.
+	// Shrinking may have brought in the refused value, so the sequence as it was found must have one too.
 	unshrunk := w.Encoded(origin.Trace.Steps())
 	if clause != nil {
 		before, err := w.RefusedValueAtStart(unshrunk)
@@ -74,10 +77,11 @@ func (s *search) sortViolation(v *runner.Failure, found *refusals) error {
 	return nil
 }
 
-// repeatRefusals runs the failures of the first search, since one may have a refused value without needing it.
+// repeatRefusals runs the failures of the first search as seeds, since a sequence may have a refused value without
+// needing it.
 func (w *worker) repeatRefusals() (err error) {
-	// Their work has no limit: the queries about their values add to it, and must not end one before its failure.
-	seeds, before := w.search.refusals.steps, len(w.corpus)
+	// There is no limit on work: asking the module about values adds work, and must not end a seed before its failure.
+	seeds, before := w.search.firstSearch.steps, len(w.corpus)
 	for i := 0; i < len(seeds) && err == nil && !w.done(); i++ {
 		err = w.runSequence(1<<62, func() error { return w.replaySeed(seeds[i]) })
 	}
@@ -89,7 +93,8 @@ func (w *worker) repeatRefusals() (err error) {
 	return err
 }
 
-// withoutRefused returns a call for twins, whose runners skip nothing. It is in JSON if w would skip it.
+// withoutRefused prepares the call s for twins, whose runners skip nothing. If w would skip s for a refused value, the
+// result is in JSON.
 func (w *worker) withoutRefused(s sequence.Step) sequence.Step {
 	if !w.SkipsRefused {
 		return s
@@ -100,20 +105,22 @@ func (w *worker) withoutRefused(s sequence.Step) sequence.Step {
 	return s
 }
 
-// searchWithout runs the second search. It has all steps again, and the rest of the time, but at least a quarter.
-func (s *search) searchWithout(ctx context.Context, found *refusals, spent time.Duration) (*runner.Result, error) {
+// searchWithoutRefused runs the second search. That gets all of Options.Steps again, and the rest of Options.Duration,
+// but at least a quarter. spent is the time of the first search.
+func (s *search) searchWithoutRefused(ctx context.Context, found *firstFindings,
+	spent time.Duration) (*runner.Result, error) {
 	o := s.options
 	if o.Duration > 0 {
-		o.Duration = max(o.Duration-spent, o.Duration/searchShare, 1)
+		o.Duration = max(o.Duration-spent, o.Duration/searchTimeDivisor, 1)
 	}
 
-	// The first search's sequences may have refused values too, which the clients of a chaos run would play.
+	// The files that the first search has saved may have refused values too, which a chaos run's clients would send.
 	for _, path := range s.added {
 		_ = os.Remove(path) // if the folder is not writable, the second search says so
 	}
 
 	second := newSearch(s.target, o, s.listener)
-	second.refusals = found
+	second.firstSearch = found
 	second.programs = s.programs
 	second.engine = s.engine
 	second.files = s.files
@@ -128,10 +135,11 @@ func (s *search) searchWithout(ctx context.Context, found *refusals, spent time.
 }
 
 // skipsRefused reports whether s is a second search.
-func (s *search) skipsRefused() bool { return s.refusals != nil }
+func (s *search) skipsRefused() bool { return s.firstSearch != nil }
 
-// addTo adds the findings of the first search to the result of the second, unless that has them.
-func (found *refusals) addTo(result *runner.Result) {
+// addTo adds the findings of the first search to the result of the second, unless the result has them already. found
+// may be nil.
+func (found *firstFindings) addTo(result *runner.Result) {
 	if found == nil {
 		return
 	}

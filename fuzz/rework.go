@@ -11,58 +11,65 @@ import (
 )
 
 // A bug often needs an ordinary sequence with one thing changed in its middle: a new price before a refund, or a second
-// claim before the first is approved. A rework edits a history at a random move, and plays the rest of it again.
+// claim before the first is approved. So a walk (see walk.go) mutates histories, which are lists of moves: successful
+// calls, waits and upgrades. It changes a history at a random move, and plays the remaining moves again.
 
-// edit changes a history. The walk is at the end of the moves before rest. edit plays its own moves, and returns those
-// that remain to be played.
-type edit func(r *replay, rest []*history) ([]*history, error)
+// historyMutation changes a history. The walk is at the end of the moves before rest. The mutation plays its own moves,
+// and returns the moves that remain to be played.
+type historyMutation func(r *historyReplay, rest []*history) ([]*history, error)
 
 var (
-	edits = []edit{(*replay).insertCall, (*replay).insertWait, (*replay).varyCall, (*replay).insertRepeats,
-		(*replay).postpone, (*replay).insertSplice, (*replay).maximize}
-	editWeights = []int{30, 6, 18, 16, 6, 14, 10}
+	historyMutations = []historyMutation{(*historyReplay).insertCall, (*historyReplay).insertWait,
+		(*historyReplay).mutateCall, (*historyReplay).insertRepeats, (*historyReplay).postpone,
+		(*historyReplay).insertSplice, (*historyReplay).maximize}
+	historyMutationWeights = []int{30, 6, 18, 16, 6, 14, 10}
 )
 
-// rework resumes half of the walks by playing the milestone's history with one or two edits.
-type rework struct{}
+// historyMutator resumes half of the walks that start at a milestone by playing its history with one or two mutations.
+type historyMutator struct{}
 
-func (rework) apply(w *walker, tn *turn) (bool, error) {
-	if tn.from.history == nil || !w.generator.WithProbability(50) {
+func (historyMutator) apply(w *walker, sc *stageContext) (bool, error) {
+	if sc.from.history == nil || !w.generator.WithProbability(50) {
 		return false, nil
 	}
-	return true, playEdited(w, tn.from.history)
+	return true, playMutated(w, sc.from.history)
 }
 
-func playEdited(w *walker, h *history) error {
+// playMutated replays h up to a random move, and plays the remaining moves with one or two mutations.
+func playMutated(w *walker, h *history) error {
 	g, r, moves := w.generator, newReplay(w), h.moves()
-	r.repairs = generate.Pick(g, []int{0, 100, 100})
+	r.repairPercent = generate.Pick(g, []int{0, 100, 100})
 	at := g.IntN(len(moves))
-	if err := w.rewind(moves[at].older); err != nil {
+	if err := w.replayTo(moves[at].older); err != nil {
 		return err
 	}
+
 	rest := moves[at:]
 	for n := generate.Pick(g, []int{1, 1, 2}); n > 0 && len(rest) > 0; n-- {
 		var err error
-		if rest, err = edits[g.Weighted(editWeights)](r, rest); err != nil {
+		if rest, err = historyMutations[g.Weighted(historyMutationWeights)](r, rest); err != nil {
 			return err
 		}
-		unedited := len(rest)
-		if n > 1 && unedited > 0 {
-			unedited = g.IntN(unedited)
+
+		// Leave some moves for the second mutation, if there is one.
+		unchanged := len(rest)
+		if n > 1 && unchanged > 0 {
+			unchanged = g.IntN(unchanged)
 		}
-		if err := r.run(rest[:unedited]); err != nil {
+		if err := r.run(rest[:unchanged]); err != nil {
 			return err
 		}
-		rest = rest[unedited:]
+		rest = rest[unchanged:]
 	}
 	return nil
 }
 
-func (r *replay) insertCall(rest []*history) ([]*history, error) {
+// insertCall adds a successful call of a promising method, if four attempts find one.
+func (r *historyReplay) insertCall(rest []*history) ([]*history, error) {
 	w := r.w
 	for before, left := w.history, 4; w.history == before && left > 0; left-- {
 		if m := w.successRates.nextMethod(); m != nil {
-			if _, err := w.attempt(request{method: m}); err != nil {
+			if _, err := w.attempt(attemptRequest{method: m}); err != nil {
 				return nil, err
 			}
 		}
@@ -70,7 +77,7 @@ func (r *replay) insertCall(rest []*history) ([]*history, error) {
 	return rest, nil
 }
 
-func (r *replay) insertWait(rest []*history) ([]*history, error) {
+func (r *historyReplay) insertWait(rest []*history) ([]*history, error) {
 	w := r.w
 	if w.Config.Off.Has(sequence.FaultTime) {
 		return r.insertCall(rest)
@@ -78,13 +85,14 @@ func (r *replay) insertWait(rest []*history) ([]*history, error) {
 	return rest, w.wait()
 }
 
-// varyCall replaces the next move by a variation of it.
-func (r *replay) varyCall(rest []*history) ([]*history, error) {
+// mutateCall replaces the next move by a mutation that succeeds, if it finds one. An event is replaced by a wait.
+func (r *historyReplay) mutateCall(rest []*history) ([]*history, error) {
 	w := r.w
 	h := rest[0]
-	if h.call.target == w.event {
+	if h.call.target == w.eventMethod {
 		return r.insertWait(rest[1:])
 	}
+
 	call := r.relinked(h)
 	for range 4 {
 		d, err := w.drafts.newDraft(call.target, call, nil)
@@ -95,7 +103,7 @@ func (r *replay) varyCall(rest []*history) ([]*history, error) {
 			continue
 		}
 		if ok, err := w.play(d); err != nil || ok {
-			r.twins[h] = w.history
+			r.counterparts[h] = w.history
 			return rest[1:], err
 		}
 	}
@@ -103,7 +111,7 @@ func (r *replay) varyCall(rest []*history) ([]*history, error) {
 }
 
 // postpone puts the next move after one of the later ones.
-func (r *replay) postpone(rest []*history) ([]*history, error) {
+func (r *historyReplay) postpone(rest []*history) ([]*history, error) {
 	w := r.w
 	if len(rest) < 2 {
 		return r.insertCall(rest)
@@ -111,35 +119,37 @@ func (r *replay) postpone(rest []*history) ([]*history, error) {
 	return slices.Insert(slices.Clone(rest[1:]), 1+w.generator.IntN(len(rest)-1), rest[0]), nil
 }
 
-func (r *replay) insertSplice(rest []*history) ([]*history, error) {
+func (r *historyReplay) insertSplice(rest []*history) ([]*history, error) {
 	return rest, splice(r.w)
 }
 
-func (r *replay) insertRepeats(rest []*history) ([]*history, error) { return rest, repeatMoves(r.w) }
+func (r *historyReplay) insertRepeats(rest []*history) ([]*history, error) {
+	return rest, repeatMoves(r.w)
+}
 
 // maximize makes the remaining calls move the greatest amounts that they can.
-func (r *replay) maximize(rest []*history) ([]*history, error) {
+func (r *historyReplay) maximize(rest []*history) ([]*history, error) {
 	r.greedy = true
 	return rest, nil
 }
 
-// splices takes a step of a walk with splice.
-type splices struct{}
+// spliceMove sometimes calls splice in place of a walk's next move.
+type spliceMove struct{}
 
-func (splices) apply(w *walker, _ *turn) (bool, error) {
+func (spliceMove) apply(w *walker, _ *stageContext) (bool, error) {
 	if w.history == nil || !w.generator.WithProbability(15) {
 		return false, nil
 	}
 	return true, splice(w)
 }
 
-// splice plays the end of another milestone's history, with the walk's own IDs and users. That gives the steps that a
-// deep method needs, such as a pledge and a wait before a claim.
+// splice plays the end of another milestone's history, with the walk's own IDs and users. That supplies the moves that
+// a deep method needs, such as a pledge and a wait before a claim.
 func splice(w *walker) error {
 	g := w.generator
-	other := w.milestones.weighted(w.milestones.byKind[generate.Pick(g, []milestoneKind{kindOutcome, kindPath})],
+	other := w.milestones.pickWeighted(w.milestones.byKind[generate.Pick(g, []milestoneKind{kindOutcome, kindPath})],
 		func(m *milestone) float64 {
-			if !m.short || m.failed || m.history.len() < 2 || m.history.length > 12 {
+			if !m.shortened || m.failed || m.history.len() < 2 || m.history.length > 12 {
 				return 0
 			}
 			return m.score / math.Sqrt(float64(20+m.hits))
@@ -147,14 +157,15 @@ func splice(w *walker) error {
 	if other == nil {
 		return nil
 	}
+
 	r, own, moves := newReplay(w), w.history.moves(), other.history.moves()
-	r.repairs, r.greedy = 100, g.WithProbability(30)
+	r.repairPercent, r.greedy = 100, g.WithProbability(30)
 	from := len(moves) - g.LogUniform(1, min(len(moves), 5))
 	for i, h := range moves {
-		// The earlier moves are played only if the walk has none like them.
+		// A move before from is played only if the walk has no move of the same method to stand in for it.
 		j := slices.IndexFunc(own, func(o *history) bool { return o.call.target == h.call.target })
 		if j >= 0 && from > 0 {
-			r.twins[h], own = own[j], slices.Delete(own, j, j+1)
+			r.counterparts[h], own = own[j], slices.Delete(own, j, j+1)
 		}
 		if i >= from || j < 0 {
 			if err := r.move(h, r.relinked(h)); err != nil {
@@ -165,42 +176,46 @@ func splice(w *walker) error {
 	return nil
 }
 
-// repeats takes a step of a walk with repeatMoves.
-type repeats struct{}
+// repetitionMove sometimes calls repeatMoves in place of a walk's next move.
+type repetitionMove struct{}
 
-func (repeats) apply(w *walker, _ *turn) (bool, error) {
+func (repetitionMove) apply(w *walker, _ *stageContext) (bool, error) {
 	if w.history == nil || !w.generator.WithProbability(8) {
 		return false, nil
 	}
 	return true, repeatMoves(w)
 }
 
-// repeatMoves plays an earlier move again, or the last few, or all. Mostly two users change places in them.
+// repeatMoves plays an earlier move again, or the last few. Mostly two users change places in the repeated moves.
 func repeatMoves(w *walker) error {
 	g, r := w.generator, newReplay(w)
 	if w.history == nil {
 		return nil
 	}
+
 	moves := []*history{w.recentMove()}
 	if g.WithProbability(40) {
 		moves = w.history.moves()
 		moves = moves[max(len(moves)-g.LogUniform(2, 8), 0):]
 	}
+
 	a := generate.Pick(g, moves).call.Caller
 	b := a
 	if a != nil && g.WithProbability(60) {
 		b = generate.Pick(g, w.actors)
 	}
 	inArguments := g.WithProbability(60)
-	r.repairs = generate.Pick(g, []int{0, 100})
+	r.repairPercent = generate.Pick(g, []int{0, 100})
+
+	// Repeat the moves up to four times, while any of them succeeds.
 	for range generate.Pick(g, []int{1, 1, 1, 1, 1, 2, 4}) {
 		before := w.history
 		for _, h := range moves {
-			again := &history{call: h.call.exchanged(a, b, inArguments), older: h.older}
+			again := &history{call: h.call.withUsersSwapped(a, b, inArguments), older: h.older}
 			if err := r.move(again, r.relinked(again)); err != nil {
 				return err
 			}
-			r.twins[h] = r.twins[again]
+			r.counterparts[h] = r.counterparts[again]
 		}
 		if w.history == before {
 			break
@@ -209,9 +224,8 @@ func repeatMoves(w *walker) error {
 	return nil
 }
 
-// exchanged returns the call with the users a and b in each other's places as the caller, and optionally in the
-// argument.
-func (d *draft) exchanged(a, b []byte, inArgument bool) *draft {
+// withUsersSwapped returns the call with the users a and b swapped as the caller, and optionally in the argument.
+func (d *callDraft) withUsersSwapped(a, b []byte, inArgument bool) *callDraft {
 	for i, c := range d.decisions {
 		if c.class != value.Principal || i > 0 && !inArgument {
 			continue

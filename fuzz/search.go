@@ -34,57 +34,64 @@ type Listener struct {
 	Phase func(string)
 	// Progress is called a few times a second while the workers search.
 	Progress func(runner.Progress)
-	// Found is called as soon as a violation or the row of a field is found, before it is shrunk.
+	// Found is called as soon as a violation or a field difference is found, before it is shrunk.
 	Found func(*runner.Failure)
-	// Logs is called for each raft.FSM once the workers have ended, with the logs that they have applied. If the search
-	// begins again, so that it is called twice, the later logs count.
+	// Logs is called for each raft.FSM once the workers have ended, with the logs that they have applied. If a second
+	// search follows (see refused.go), Logs is called again, and the later logs count.
 	Logs func(name string, logs []Log)
 }
 
-// search holds the state of one call to Search.
+// search holds the state of one call to Search: the parallel workers, and what they have found.
 type search struct {
-	target   *runner.Target
+	target *runner.Target
+	// programs are the Go packages of which twins can be compared.
 	programs []*twin.Program
 	options  Options
 	listener Listener
 	engine   *canister.Engine
 	coverage totalCoverage
 	workers  []*worker
-	files    []*corpusFile
-	native   *nativePhase
-	began    time.Time
-	// recordings has one for each raft.FSM whose entries the search chooses.
+	// files are the files of the corpus folder.
+	files  []*corpusFile
+	native *nativePhase
+	// began is the start of the search's clock. excludeTimeSince moves it forward.
+	began time.Time
+	// recordings has the recorded logs of each raft.FSM whose entries the search chooses.
 	recordings []*recording
-	// refusals is nil except in a second search (see refused.go). origins has each violation as it was found.
-	refusals *refusals
-	origins  map[*runner.Failure]*runner.Counterexample
+	// firstSearch is nil except in a second search (see refused.go).
+	firstSearch *firstFindings
+	// unshrunk maps each violation of the result to its counterexample as it was found.
+	unshrunk map[*runner.Failure]*runner.Counterexample
 	// added has the paths of the files that the search has added to the corpus folder.
 	added []string
 	// runningLogs counts the workers that are running a recorded log.
 	runningLogs atomic.Int32
-	// pause is locked during a turn of the native phase.
+	// pause is write-locked during a turn of the native phase, which blocks the workers in stepLimitOf.
 	pause sync.RWMutex
-	// limit is the number of steps at which every worker ends.
-	limit atomic.Uint64
+	// stepLimit is the step count at which every worker ends. Storing 0 stops the search.
+	stepLimit atomic.Uint64
 
-	mu       sync.Mutex // guards the listener, seen, rows, getters, oldRefused, needsOld, and changes of began
-	seen     map[runner.Key]*runner.Failure
-	timeline []runner.Progress
-	// rows has the fields of raft.FSMs that have differed, as they were found.
-	rows []*runner.Failure
-	// getters is like seen for the violations that end no search.
-	getters map[runner.Key]*runner.Failure
-	// oldRefused is nil or an OldReleaseError. needsOld rules that out: a saved sequence with an upgrade has failed.
-	oldRefused error
-	needsOld   bool
+	// mu guards the listener, changes of began, and the fields below except timeline.
+	mu sync.Mutex
+	// violations has the first example of each distinct violation.
+	violations map[runner.Key]*runner.Failure
+	timeline   []runner.Progress
+	// fieldDiffs has the first example of each field of a raft.FSM that has differed between twins.
+	fieldDiffs []*runner.Failure
+	// getterViolations has the first example of each violation in a guessed getter. Such a violation ends no search.
+	getterViolations map[runner.Key]*runner.Failure
+	// oldReleaseErr is nil, or the OldReleaseError that ends the search.
+	oldReleaseErr error
+	// keepsOldRelease rules out an OldReleaseError. It is set once a user's saved sequence with an upgrade has failed.
+	keepsOldRelease bool
 }
 
 func newSearch(t *runner.Target, o Options, l Listener) *search {
-	s := &search{target: t, options: o, listener: l, seen: map[runner.Key]*runner.Failure{},
-		getters: map[runner.Key]*runner.Failure{}}
-	s.origins = map[*runner.Failure]*runner.Counterexample{}
+	s := &search{target: t, options: o, listener: l, violations: map[runner.Key]*runner.Failure{},
+		getterViolations: map[runner.Key]*runner.Failure{}}
+	s.unshrunk = map[*runner.Failure]*runner.Counterexample{}
 	s.coverage.taken = runner.Coverage{}
-	s.limit.Store(math.MaxUint64)
+	s.stepLimit.Store(math.MaxUint64)
 	s.native = s.newNativePhase()
 	return s
 }
@@ -115,14 +122,16 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	if err != nil {
 		return nil, err
 	}
+
+	// A violation that needs a value which an unmarshaler refuses is only a warning, and the search begins again.
 	found, err := s.findRefusals(result)
 	if found == nil {
 		return result, err
 	}
-	return s.searchWithout(ctx, found, time.Duration(result.Seconds*float64(time.Second)))
+	return s.searchWithoutRefused(ctx, found, time.Duration(result.Seconds*float64(time.Second)))
 }
 
-// run searches on s.engine.
+// run searches on s.engine. It replays the corpus folder, runs the workers, and shrinks what they have found.
 func (s *search) run(ctx context.Context) (*runner.Result, error) {
 	t, o := s.target, s.options
 	result := &runner.Result{Seed: o.Seed, Jobs: o.Jobs}
@@ -145,8 +154,8 @@ func (s *search) run(ctx context.Context) (*runner.Result, error) {
 	if err := s.runWorkers(ctx, s.seeds()); err != nil {
 		return nil, err
 	}
-	if s.oldRefused != nil {
-		return nil, s.oldRefused
+	if s.oldReleaseErr != nil {
+		return nil, s.oldReleaseErr
 	}
 
 	// Take the counts and save the corpus before shrinking, which reuses the first worker and drops its corpus.
@@ -175,10 +184,10 @@ func (s *search) run(ctx context.Context) (*runner.Result, error) {
 	if err := s.finish(ctx, result); err != nil {
 		return nil, err
 	}
-	s.refusals.addTo(result)
+	s.firstSearch.addTo(result)
 	s.native.addTo(result)
 	result.Arrange()
-	t.Summarize(result, total, s.coverage.taken, o.saves())
+	t.Summarize(result, total, s.coverage.taken, o.savesStates())
 	compared.Amend(t, result, t.Config.FailOn)
 	for _, w := range s.workers {
 		w.bursts.AddCounts(result)
@@ -186,6 +195,7 @@ func (s *search) run(ctx context.Context) (*runner.Result, error) {
 	return result, nil
 }
 
+// phase tells the listener what the search does next.
 func (s *search) phase(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -199,7 +209,7 @@ func (s *search) close() error {
 	return s.closeWorkers()
 }
 
-// closeWorkers closes all but the engine.
+// closeWorkers closes everything except the engine.
 func (s *search) closeWorkers() error {
 	errs := []error{s.native.close()}
 	for _, w := range s.workers {
@@ -209,6 +219,7 @@ func (s *search) closeWorkers() error {
 	return errors.Join(errs...)
 }
 
+// startWorkers creates a worker for each job. runWorkers starts their goroutines.
 func (s *search) startWorkers() error {
 	for i := range s.options.Jobs {
 		w, err := s.newWorker(i)
@@ -220,31 +231,33 @@ func (s *search) startWorkers() error {
 	return s.workers[0].CompileUpgrades()
 }
 
-// stepsOf returns the step limit of a worker. It blocks while the worker must pause.
-func (s *search) stepsOf(w *worker) uint64 {
-	if w.isJudge() {
-		return s.limit.Load()
+// stepLimitOf returns the step count at which w ends: its part of Options.Steps, or s.stepLimit if that is lower. It
+// blocks while w must pause for the native phase.
+func (s *search) stepLimitOf(w *worker) uint64 {
+	if w.isNativeWorker() {
+		return s.stepLimit.Load()
 	}
 	s.pause.RLock()
 	defer s.pause.RUnlock()
 
-	cfg, limit := &s.options, s.limit.Load()
+	cfg, limit := &s.options, s.stepLimit.Load()
 	if cfg.Steps == 0 {
 		return limit
 	}
 	return min(limit, (cfg.Steps+uint64(cfg.Jobs-1-w.index))/uint64(cfg.Jobs))
 }
 
-// progressEvery is the time between calls of Listener.Progress. maxTimeline limits the length of Result.Timeline.
 const (
+	// progressEvery is the time between calls of Listener.Progress.
 	progressEvery = 200 * time.Millisecond
-	maxTimeline   = 512
+	// maxTimeline limits the length of Result.Timeline.
+	maxTimeline = 512
 )
 
 // runWorkers runs the workers and the native phase until the search ends.
 func (s *search) runWorkers(ctx context.Context, seeds [][]sequence.Step) error {
 	s.began = time.Now()
-	stop := func() { s.limit.Store(0) }
+	stop := func() { s.stepLimit.Store(0) }
 	defer context.AfterFunc(ctx, stop)()
 	defer s.native.join()
 
@@ -278,13 +291,13 @@ func (s *search) runWorkers(ctx context.Context, seeds [][]sequence.Step) error 
 	return err
 }
 
-// supervise reports progress, gives the native phase its turns, and keeps to Options.Duration. That never ends a turn,
-// which could lose a find before its replay.
+// supervise reports progress, gives the native phase its turns, and enforces Options.Duration, until ended is closed.
+// The time limit never interrupts a turn, since a native failure could be lost before its replay.
 func (s *search) supervise(ctx context.Context, ended <-chan struct{}) error {
 	d := s.options.Duration
 	for tick, every := 0, 1; ; tick++ {
 		wait := progressEvery
-		if d > 0 && s.limit.Load() > 0 {
+		if d > 0 && s.stepLimit.Load() > 0 {
 			wait = min(wait, d-time.Since(s.began))
 		}
 		waitBegan := time.Now()
@@ -294,20 +307,20 @@ func (s *search) supervise(ctx context.Context, ended <-chan struct{}) error {
 		case <-time.After(wait):
 		}
 
-		// A large recording would leave no time to mix it.
+		// The clock stops while recorded logs run, or a large recording would leave no time to mix them.
 		if s.runningLogs.Load() > 0 {
-			s.discount(waitBegan)
+			s.excludeTimeSince(waitBegan)
 		}
 
 		p := s.progress()
 		if tick%every == 0 {
 			s.timeline = append(s.timeline, p)
 		}
-		if err := s.native.follow(ctx, p); err != nil {
+		if err := s.native.takeTurnIfDue(ctx, p); err != nil {
 			return err
 		}
 		if d > 0 && time.Since(s.began) >= d {
-			s.limit.Store(0)
+			s.stepLimit.Store(0)
 		}
 
 		// A full timeline keeps every second point, and then grows half as fast.
@@ -320,8 +333,8 @@ func (s *search) supervise(ctx context.Context, ended <-chan struct{}) error {
 	}
 }
 
-// discount takes the time since a moment off that of the search.
-func (s *search) discount(since time.Time) {
+// excludeTimeSince takes the time since the given moment off the search's clock. A future moment has no effect.
+func (s *search) excludeTimeSince(since time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.began = s.began.Add(max(time.Since(since), 0))
@@ -345,7 +358,7 @@ func (s *search) progress() runner.Progress {
 func (s *search) hasViolation() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.seen) > 0 && !s.options.KeepGoing
+	return len(s.violations) > 0 && !s.options.KeepGoing
 }
 
 // found records the violation f that worker w has found. Unless Options.KeepGoing is set, it also ends the search. If
@@ -360,19 +373,20 @@ func (s *search) found(w *worker, f *runner.Counterexample) {
 
 	if cfg := &s.options; !cfg.KeepGoing {
 		limit := uint64(0)
-		if cfg.Steps > 0 && !w.isJudge() {
+		if cfg.Steps > 0 && !w.isNativeWorker() {
 			limit = w.Executed + 1
 		}
-		for old := s.limit.Load(); limit < old && !s.limit.CompareAndSwap(old, limit); {
-			old = s.limit.Load()
+		for old := s.stepLimit.Load(); limit < old && !s.stepLimit.CompareAndSwap(old, limit); {
+			old = s.stepLimit.Load()
 		}
 	}
-	if s.seen[f.Key] != nil {
+
+	if s.violations[f.Key] != nil {
 		return
 	}
 	first := s.target.Describe(f)
 	first.FoundAfter = time.Since(s.began).Seconds()
-	if s.seen[f.Key] = first; s.listener.Found != nil && (s.options.KeepGoing || len(s.seen) == 1) {
+	if s.violations[f.Key] = first; s.listener.Found != nil && (s.options.KeepGoing || len(s.violations) == 1) {
 		s.listener.Found(first)
 	}
 }

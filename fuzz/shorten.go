@@ -2,39 +2,41 @@ package fuzz
 
 import "github.com/lockstep-raft/lockstep/fuzz/runner"
 
-// shorteningShare limits the work for shortening histories to this fraction of all work.
-const shorteningShare = 8
+// shorteningDivisor limits the work for shortening histories to all work divided by this number.
+const shorteningDivisor = 8
 
-// shortener removes the moves from the history of a milestone that it does not need. IDs stay small in the result, and
-// its edits (see rework) are few enough to try.
+// shortener is the heuristic of a walk (see walk.go) that minimizes a milestone, as a fuzzer trims a seed. A milestone
+// is a saved state with the history of moves that led to it, and the shortener removes the moves that are not needed to
+// reach it. IDs stay small in the result, and its mutations (see historyMutator) are few enough to try.
 type shortener struct {
 	// work is the work that shortening has taken so far.
 	work uint64
 }
 
-func (s *shortener) apply(w *walker, tn *turn) (bool, error) {
-	affordable := s.work < w.Work/shorteningShare
-	if tn.from.short || !tn.urgent && !affordable {
+func (s *shortener) apply(w *walker, sc *stageContext) (bool, error) {
+	affordable := s.work < w.Work/shorteningDivisor
+	if sc.from.shortened || !sc.urgent && !affordable {
 		return false, nil
 	}
 	before := w.Work
-	err := s.shorten(w, tn.from)
+	err := s.shorten(w, sc.from)
 	s.work += w.Work - before
 	return true, err
 }
 
-// shorten removes moves from the last to the first.
+// shorten tries to remove the moves of m's history, from the last to the first. Whenever the remaining moves reach m
+// again, milestones.recordHit stores the shorter history in m.
 func (s *shortener) shorten(w *walker, m *milestone) error {
-	m.short = true
-	w.milestones.sought = m
+	m.shortened = true
+	w.milestones.beingShortened = m
 	w.replaying = true
 	defer func() {
-		w.milestones.sought = nil
+		w.milestones.beingShortened = nil
 		w.replaying = false
 	}()
 
 	moves := m.history.moves()
-	err := w.rewind(nil)
+	err := w.replayTo(nil)
 	defer w.setChecks(checkNovel)()
 	before := make([]*runner.State, len(moves)) // the state before each move
 	for i, h := range moves {
@@ -45,19 +47,19 @@ func (s *shortener) shorten(w *walker, m *milestone) error {
 		}
 	}
 
-	// After each removal it tries to remove twice as many moves.
+	// Try without moves[start:end]. After each removal, try to remove twice as many moves.
 	for end, n := len(moves), 1; err == nil && end > 0; {
 		start := max(end-n, 0)
 		if end == len(moves) && m.call == nil {
-			end-- // the last move is the milestone
+			end-- // the last move is the milestone itself
 			continue
 		}
 		if err = w.returnTo(before[start], moves[start].older); err == nil {
-			w.milestones.reached = false
+			w.milestones.foundShorter = false
 			err = s.reachAgain(w, m, moves[end:])
 		}
 		switch {
-		case w.milestones.reached:
+		case w.milestones.foundShorter:
 			moves, end, n = m.history.moves(), start, 2*n
 		case end-start > 1:
 			n = 1
@@ -70,18 +72,19 @@ func (s *shortener) shorten(w *walker, m *milestone) error {
 	return err
 }
 
-// reachAgain plays moves until one fails, and then the failing call of m, which is not part of its history.
+// reachAgain plays moves, and stops if one fails. If m is an error, it then makes the failing call of m, which is not
+// part of its history.
 func (*shortener) reachAgain(w *walker, m *milestone, moves []*history) error {
 	r := newReplay(w)
 	for i, h := range moves {
 		if w.checks = checkAlways; i < len(moves)-2 {
 			w.checks = checkNovel
 		}
-		if err := r.move(h, r.relinked(h)); err != nil || r.twins[h] == nil {
+		if err := r.move(h, r.relinked(h)); err != nil || r.counterparts[h] == nil {
 			return err
 		}
 	}
-	if m.call == nil || w.milestones.reached {
+	if m.call == nil || w.milestones.foundShorter {
 		return nil
 	}
 	call := r.relinked(&history{call: m.call, older: m.history})

@@ -7,16 +7,20 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/generate"
 )
 
-// slot is one decision in the calls of a method: the caller, the cycles, or a place in the argument. It counts how
-// often each way to decide (an option) led to a successful call. That tells an ID from an amount or a deadline, and an
-// administrator's method from a user's, without looking at names.
-type slot struct {
+// decisionPoint is one decision that a walk (see walk.go) makes for every call of a method: the caller, the cycles, or
+// one value in the argument. It is a multi-armed bandit: it counts how often each option, which is a way to get a
+// value, has led to a successful call. That tells an ID from an amount or a deadline, and an administrator's method
+// from a user's, without looking at names. Some heuristics use the type for choices of their own.
+type decisionPoint struct {
+	// options has the results of each option.
 	options []rate
-	total   rate
-	// worked holds the encoded values of some successful calls.
-	worked [][]byte
-	// large is set once a call has succeeded with a large integer in this slot.
-	large bool
+	// total has the results of all options together.
+	total rate
+	// successfulValues holds the encoded values of some successful calls.
+	successfulValues [][]byte
+	// takesAmounts is set once a call has succeeded with a large integer here.
+	takesAmounts bool
+	// links are the values of earlier calls on which this decision may depend.
 	links []link
 }
 
@@ -33,13 +37,14 @@ func (r *rate) add(success bool) {
 func (r *rate) estimate() float64 { return (r.successes + 1) / (r.tries + 4) }
 
 const (
-	maxWorked = 8
-	// leastWeight keeps an option in use that never succeeds. An average option has the weight 1.
-	leastWeight = 0.06
+	// maxSuccessfulValues limits decisionPoint.successfulValues.
+	maxSuccessfulValues = 8
+	// minOptionWeight keeps an option in use that never succeeds. An average option has the weight 1.
+	minOptionWeight = 0.06
 )
 
-// choose returns an option, with a probability in proportion to its prior and its estimated rate of success.
-func (s *slot) choose(v *valuer, priors []float64) (chosen int) {
+// choose returns an option, with a probability in proportion to its prior weight and its estimated rate of success.
+func (s *decisionPoint) choose(v *valueGenerator, priors []float64) (chosen int) {
 	for len(s.options) < len(priors) {
 		s.options = append(s.options, rate{})
 	}
@@ -47,7 +52,7 @@ func (s *slot) choose(v *valuer, priors []float64) (chosen int) {
 	for i, prior := range priors {
 		// The estimate starts at the average, with the weight of one success.
 		o := s.options[i]
-		weight := prior * ((o.successes+1)/(o.tries*average+1) + leastWeight)
+		weight := prior * ((o.successes+1)/(o.tries*average+1) + minOptionWeight)
 		if sum += weight; v.Float64()*sum < weight {
 			chosen = i
 		}
@@ -56,25 +61,25 @@ func (s *slot) choose(v *valuer, priors []float64) (chosen int) {
 }
 
 // record counts the result of a call in which the option gave the value encoded.
-func (s *slot) record(v *valuer, option int, encoded []byte, success bool) {
+func (s *decisionPoint) record(v *valueGenerator, option int, encoded []byte, success bool) {
 	if option != optionLinked {
 		s.options[option].add(success)
 		s.total.add(success)
 	}
 	same := func(b []byte) bool { return bytes.Equal(b, encoded) }
 	switch {
-	case !success || encoded == nil || slices.ContainsFunc(s.worked, same):
-	case len(s.worked) < maxWorked:
-		s.worked = append(s.worked, encoded)
+	case !success || encoded == nil || slices.ContainsFunc(s.successfulValues, same):
+	case len(s.successfulValues) < maxSuccessfulValues:
+		s.successfulValues = append(s.successfulValues, encoded)
 	default:
-		s.worked[v.IntN(maxWorked)] = encoded
+		s.successfulValues[v.IntN(maxSuccessfulValues)] = encoded
 	}
 }
 
-// earlier returns the value of a successful call, or nil.
-func (s *slot) earlier(v *valuer) []byte {
-	if len(s.worked) == 0 {
+// pickSuccessful returns the value of a random successful call, or nil.
+func (s *decisionPoint) pickSuccessful(v *valueGenerator) []byte {
+	if len(s.successfulValues) == 0 {
 		return nil
 	}
-	return generate.Pick(v, s.worked)
+	return generate.Pick(v, s.successfulValues)
 }

@@ -12,47 +12,48 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// The solver finds arguments that make the two sides of a comparison equal. It runs a call twice, with one integer
-// changed a little, and looks for comparisons in which one operand has changed. If that operand is a linear function
-// of the integer, or its xor with a constant, the solver can compute the integer that makes the operands equal. That
-// covers the tagged and shifted integers of language runtimes.
+// This file solves comparisons, as REDQUEEN does: it finds arguments that make the two sides of a comparison equal. The
+// solver runs a call twice, with one integer changed a little, and looks for comparisons in which one operand has
+// changed. If that operand is a linear function of the integer, or its xor with a constant, the solver can compute the
+// integer that makes the operands equal. That covers the tagged and shifted integers of language runtimes.
 const (
 	// solveLength is the most steps that the solver replays, counted from the call whose argument it changes.
-	// solveFields is the most integers that it changes in one attempt, and solveCandidates about how many values it
-	// tries for each.
-	solveLength     = 24
-	solveFields     = 3
+	solveLength = 24
+	// solveFields is the most integers that the solver changes in one attempt.
+	solveFields = 3
+	// solveCandidates is about how many values the solver tries for each integer.
 	solveCandidates = 8
 )
 
 // solver is the strategy that picks a call from an earlier sequence, records the comparisons that it executes, and
 // tries arguments that make their operands equal.
 type solver struct {
-	guided
+	needsCorpus
 	// unsolved are the corpus entries that reached new edges and that the solver has not tried yet.
-	unsolved []*entry
-	// tried counts how often the solver has tried to satisfy each goal: a comparison in the code, and the operand value
-	// to match.
-	tried map[goal]int
-	// first holds the comparisons that the sequence executed with its original argument.
-	first []program.Comparison
+	unsolved []*corpusEntry
+	// attempts counts how often the solver has tried to reach each goal.
+	attempts map[comparisonGoal]int
+	// baseline holds the comparisons that the sequence executed with its original argument.
+	baseline []program.Comparison
 }
 
 func newSolver(w *worker) *solver {
 	s := &solver{}
-	w.onNewEdge = append(w.onNewEdge, func(e *entry) {
-		s.unsolved = append(s.unsolved[max(0, len(s.unsolved)-maxEntries):], e)
+	w.onNewEdge = append(w.onNewEdge, func(e *corpusEntry) {
+		s.unsolved = append(s.unsolved[max(0, len(s.unsolved)-maxCorpusEntries):], e)
 	})
 	return s
 }
 
-type goal struct {
+// comparisonGoal is a comparison instruction, with the value that its other operand is to match.
+type comparisonGoal struct {
 	site    uint32
 	operand uint64
 }
 
-// field is an integer in an argument: a Candid integer, or a few bytes of a text, a blob or a raw argument.
-type field struct {
+// argField is the byte range of a value in an encoded argument. The solver treats the value as an integer: it is a
+// Candid integer, or a few bytes of a text, a blob or a raw argument.
+type argField struct {
 	kind       candid.Kind
 	start, end int
 	// text is the byte range of the Candid text that contains the field, which must remain valid UTF-8. It is empty if
@@ -60,10 +61,10 @@ type field struct {
 	text [2]int
 }
 
-func (f field) get(arg []byte) *big.Int { return candid.Integer(f.kind, arg[f.start:f.end]) }
+func (f argField) get(arg []byte) *big.Int { return candid.Integer(f.kind, arg[f.start:f.end]) }
 
 // set returns the argument with another value in the field, or nil if that is invalid.
-func (f field) set(arg []byte, n *big.Int) []byte {
+func (f argField) set(arg []byte, n *big.Int) []byte {
 	if f.kind == candid.Nat && n.Sign() < 0 {
 		return nil
 	}
@@ -79,10 +80,11 @@ func (f field) set(arg []byte, n *big.Int) []byte {
 }
 
 // fields picks at random up to solveFields integers or byte ranges of an argument, for the solver to change.
-func (g *generator) fields(arg []byte) (fields []field) {
+func (g *stepGenerator) fields(arg []byte) (fields []argField) {
+	// window adds up to two ranges of at most 8 bytes, mostly near start.
 	window := func(start, end int, text bool) {
 		for range min(2, end-start) {
-			f := field{kind: candid.Nat64, start: start + g.LogUniform(1, end-start) - 1}
+			f := argField{kind: candid.Nat64, start: start + g.LogUniform(1, end-start) - 1}
 			if g.WithProbability(50) {
 				f.start -= (f.start - start) % 4
 			}
@@ -92,6 +94,7 @@ func (g *generator) fields(arg []byte) (fields []field) {
 			fields = append(fields, f)
 		}
 	}
+
 	parts, err := candid.Parts(nil, arg)
 	if err != nil {
 		window(0, len(arg), false)
@@ -100,26 +103,29 @@ func (g *generator) fields(arg []byte) (fields []field) {
 	for _, p := range parts {
 		switch c := value.ClassOf(p.Type); c {
 		case value.Integer:
-			fields = append(fields, field{kind: p.Type.Kind, start: p.Start, end: p.End})
+			fields = append(fields, argField{kind: p.Type.Kind, start: p.Start, end: p.End})
 		case value.Text, value.Blob:
 			window(p.End-len(value.Contents(c, arg[p.Start:p.End])), p.End, c == value.Text)
 		}
 	}
+
 	g.Shuffle(len(fields), func(i, j int) { fields[i], fields[j] = fields[j], fields[i] })
 	return fields[:min(len(fields), solveFields)]
 }
 
+// explore implements strategy.
 func (s *solver) explore(w *worker) error {
-	var e *entry
+	var e *corpusEntry
 	switch n := len(s.unsolved); {
 	case n > 0 && w.generator.WithProbability(70):
 		e, s.unsolved = s.unsolved[n-1], s.unsolved[:n-1]
-	case w.latest != nil && w.generator.WithProbability(50):
-		e = &entry{trace: w.latest}
+	case w.latestFresh != nil && w.generator.WithProbability(50):
+		e = &corpusEntry{trace: w.latestFresh}
 	default:
 		e = w.pickEntry()
 	}
-	steps, err := w.split(e)
+
+	steps, err := w.rewindToCall(e)
 	if err != nil || len(steps) == 0 {
 		return err
 	}
@@ -127,11 +133,13 @@ func (s *solver) explore(w *worker) error {
 	if m == nil || len(m.Args) > 0 || w.Paused(m.Center) || len(fields) == 0 || steps[0].Times > 0 {
 		return nil
 	}
+
+	// All runs start from the state before the call. The first run has the original argument.
 	w.pinned, steps = new(w.Save()), append(steps, sequence.Step{Action: sequence.Rest})
-	if err := traced(w, steps, steps[0].Arg); err != nil {
+	if err := traceWithArgument(w, steps, steps[0].Arg); err != nil {
 		return err
 	}
-	s.first = append(s.first[:0], w.coverage.comparisons...)
+	s.baseline = append(s.baseline[:0], w.coverage.comparisons...)
 	for _, f := range fields {
 		if err := s.solveField(w, steps, f); err != nil {
 			return err
@@ -140,18 +148,21 @@ func (s *solver) explore(w *worker) error {
 	return nil
 }
 
-// variant restores the state w.pinned and applies steps, with arg as the argument of the first step.
-func variant(w *worker, steps []sequence.Step, arg []byte) error {
+// runWithArgument restores the state w.pinned and applies steps, with arg as the argument of the first step.
+func runWithArgument(w *worker, steps []sequence.Step, arg []byte) error {
 	saved := w.pinned
-	if !w.saves() {
+	if !w.savesStates() {
 		saved = nil
 	}
+
+	// Without a saved state, goTo replays earlier steps, whose comparisons are not wanted.
 	tracing := w.coverage.tracing
 	w.coverage.tracing = false
 	if err := w.goTo(w.pinned.Trace, saved); err != nil {
 		return err
 	}
 	w.coverage.tracing = tracing
+
 	call := steps[0]
 	call.Arg = arg
 	if err := w.step(call); err != nil {
@@ -160,15 +171,15 @@ func variant(w *worker, steps []sequence.Step, arg []byte) error {
 	return w.steps(steps[1:])
 }
 
-// traced applies steps from the state w.pinned, with arg as the first step's argument, and records the comparisons that
-// the canisters execute in w.coverage.
-func traced(w *worker, steps []sequence.Step, arg []byte) error {
+// traceWithArgument is like runWithArgument, and records the comparisons that the canisters execute in w.coverage.
+func traceWithArgument(w *worker, steps []sequence.Step, arg []byte) error {
 	w.coverage.tracing, w.coverage.comparisons = true, w.coverage.comparisons[:0]
 	defer func() { w.coverage.tracing = false }()
-	return variant(w, steps, arg)
+	return runWithArgument(w, steps, arg)
 }
 
-func (s *solver) solveField(w *worker, steps []sequence.Step, f field) error {
+// solveField runs steps with the field f of the first argument changed a little, and then with each candidate solution.
+func (s *solver) solveField(w *worker, steps []sequence.Step, f argField) error {
 	g, arg := w.generator, steps[0].Arg
 	current, delta := f.get(arg), big.NewInt(1)
 	if g.WithProbability(20) { // for code that compares byte by byte
@@ -178,22 +189,25 @@ func (s *solver) solveField(w *worker, steps []sequence.Step, f field) error {
 		// Subtract if the bit is set, so that exactly one bit changes and an xor with a constant is detected too.
 		delta.Neg(delta)
 	}
+
 	changed := f.set(arg, new(big.Int).Add(current, delta))
 	if changed == nil {
 		return nil
 	}
-	if err := traced(w, steps, changed); err != nil {
+	if err := traceWithArgument(w, steps, changed); err != nil {
 		return err
 	}
+
+	// An argument that reaches a new edge becomes a source of values for later calls.
 	for _, n := range s.candidates(w, current, delta) {
-		candidate, lastEdge := f.set(arg, n), w.lastEdge
+		candidate, lastEdge := f.set(arg, n), w.workAtLastEdge
 		if candidate == nil {
 			continue
 		}
-		if err := variant(w, steps, candidate); err != nil {
+		if err := runWithArgument(w, steps, candidate); err != nil {
 			return err
 		}
-		if w.lastEdge != lastEdge {
+		if w.workAtLastEdge != lastEdge {
 			g.Learn(candidate)
 		}
 	}
@@ -201,36 +215,42 @@ func (s *solver) solveField(w *worker, steps []sequence.Step, f field) error {
 }
 
 // candidates returns values for a field that may make the operands of a comparison equal. It derives them from two
-// traced runs: s.first with the field set to current, and w.coverage with it set to current+delta.
+// traced runs: s.baseline with the field set to current, and w.coverage with it set to current+delta.
 func (s *solver) candidates(w *worker, current, delta *big.Int) (list []*big.Int) {
 	g := w.generator
-	if s.tried == nil || len(s.tried) > 1<<16 {
-		s.tried = map[goal]int{}
+	if s.attempts == nil || len(s.attempts) > 1<<16 {
+		s.attempts = map[comparisonGoal]int{}
 	}
+
 	type option struct {
-		goal
+		comparisonGoal
 		values []*big.Int
 	}
 	var options []option
-	pairUp(s.first, w.coverage.comparisons, func(a, b program.Comparison) {
+	pairComparisons(s.baseline, w.coverage.comparisons, func(a, b program.Comparison) {
+		// Make A the operand that has moved. The comparison is of use only if B has stayed, and differs from A.
 		if a.A == b.A {
 			a.A, a.B, b.A, b.B = a.B, a.A, b.B, b.A
 		}
-		target := goal{a.Site, a.B}
-		known := slices.ContainsFunc(options, func(o option) bool { return o.goal == target })
+		target := comparisonGoal{a.Site, a.B}
+		known := slices.ContainsFunc(options, func(o option) bool { return o.comparisonGoal == target })
 		if a.A != b.A && a.B == b.B && a.A != a.B && !known && len(options) < 256 {
 			options = append(options, option{target, solutions(current, delta, a, b.A)})
 		}
 	})
+
+	// The goals with the fewest attempts come first, and a goal is skipped more often with each attempt.
 	g.Shuffle(len(options), func(i, j int) { options[i], options[j] = options[j], options[i] })
-	slices.SortStableFunc(options, func(a, b option) int { return s.tried[a.goal] - s.tried[b.goal] })
+	slices.SortStableFunc(options, func(a, b option) int {
+		return s.attempts[a.comparisonGoal] - s.attempts[b.comparisonGoal]
+	})
 	for _, o := range options {
-		if len(list) >= solveCandidates || g.IntN(s.tried[o.goal]+1) > 1 {
+		if len(list) >= solveCandidates || g.IntN(s.attempts[o.comparisonGoal]+1) > 1 {
 			continue
 		}
-		s.tried[o.goal]++
+		s.attempts[o.comparisonGoal]++
 		for _, n := range o.values {
-			if s.tried[o.goal] > 1 {
+			if s.attempts[o.comparisonGoal] > 1 {
 				// On a repeated attempt, also try neighbouring values: the comparison may be < or > rather than ==.
 				g.Near(n, 40)
 			}
@@ -242,15 +262,16 @@ func (s *solver) candidates(w *worker, current, delta *big.Int) (list []*big.Int
 	return list
 }
 
-// pairUp pairs the n-th execution of each comparison site in the first run with its n-th execution in the second. It
-// calls do for each pair whose operands differ.
-func pairUp(first, second []program.Comparison, do func(a, b program.Comparison)) {
+// pairComparisons pairs the n-th execution of each comparison site in the first run with its n-th execution in the
+// second. It calls do for each pair whose operands differ.
+func pairComparisons(first, second []program.Comparison, do func(a, b program.Comparison)) {
 	same := 0
 	for ; same < min(len(first), len(second)) && first[same].Site == second[same].Site; same++ {
 		if first[same] != second[same] {
 			do(first[same], second[same])
 		}
 	}
+
 	const most = 4096 // comparisons of each run that are matched after the runs diverge
 	bySite := map[uint32][]program.Comparison{}
 	for _, c := range second[same:min(len(second), same+most)] {
@@ -275,20 +296,26 @@ func solutions(current, delta *big.Int, c program.Comparison, moved uint64) (lis
 	slope, distance := moved-c.A, c.B-c.A
 	shift := bits.TrailingZeros64(slope)
 	at := func(steps *big.Int) *big.Int { return steps.Add(current, steps.Mul(steps, delta)) }
-	// The solution is unique modulo 2 to the power of free. Either sign can be the one that fits the type.
+
+	// Solve steps*slope = distance modulo 2^width. The solution is unique modulo 2^free.
 	free := width - shift
 	steps := (distance >> shift) * inverse(slope>>shift)
-	// The operands can never be equal, but the nearest value may still flip a < or > comparison.
+
+	// Here the operands can never be equal, but the nearest value may still flip a < or > comparison.
 	if bits.TrailingZeros64(distance) < shift {
 		extend := func(n uint64) int64 { return int64(n) << (64 - width) >> (64 - width) }
 		steps = uint64(extend(distance) / extend(slope))
 	}
+
+	// Either sign can be the one that fits the field's type, so a negative solution gets a second one, a period higher.
 	signed := int64(steps) << (64 - free) >> (64 - free)
 	list = append(list, at(big.NewInt(signed)))
 	if list[0].Sign() < 0 {
 		period := value.Power(uint(free))
 		list = append(list, period.Add(list[0], period.Mul(period, new(big.Int).Abs(delta))))
 	}
+
+	// If one bit of the field has flipped one bit of the operand, the operand may be an xor of the field.
 	if flipped := moved ^ c.A; bits.OnesCount64(flipped) == 1 && delta.BitLen() == 1 {
 		xor := new(big.Int).SetUint64((c.A ^ c.B) >> bits.TrailingZeros64(flipped))
 		list = append(list, xor.Xor(xor, current))

@@ -8,20 +8,24 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 )
 
+// These heuristics choose where a walk begins (see walk.go), and what it does first. A walk that does not begin at the
+// initial state mostly begins at a milestone: a saved state, with the history of moves that led to it.
+
 // startAfterRefusal starts a walk with a refused call that is not undone. A change that the call has left behind may
 // show only in later calls, so the walk often repeats its history with the greatest amounts.
 type startAfterRefusal struct{}
 
-func (s startAfterRefusal) apply(w *walker, tn *turn) (bool, error) {
+func (s startAfterRefusal) apply(w *walker, sc *stageContext) (bool, error) {
 	if !w.generator.WithProbability(8) {
 		return false, nil
 	}
-	tn.length = w.generator.LogUniform(2, 8)
+	sc.length = w.generator.LogUniform(2, 8)
 	return true, s.begin(w)
 }
 
+// begin goes to the milestone of an error, preferably a deep and rare one, and makes its failing call.
 func (startAfterRefusal) begin(w *walker) error {
-	m := w.milestones.weighted(w.milestones.byKind[kindOutcome], func(m *milestone) float64 {
+	m := w.milestones.pickWeighted(w.milestones.byKind[kindOutcome], func(m *milestone) float64 {
 		if !m.failed || m.call == nil {
 			return 0
 		}
@@ -32,37 +36,38 @@ func (startAfterRefusal) begin(w *walker) error {
 	}
 	w.actors = m.actors
 	w.callAsActors()
-	if _, err := w.consult(stageShorten, &turn{from: m, urgent: true}); err != nil {
+	if _, err := w.runHeuristics(stageShorten, &stageContext{from: m, urgent: true}); err != nil {
 		return err
 	}
 
 	moves := m.history.moves()
 	err := w.returnTo(m.state, m.history)
 	if err == nil {
-		err = w.happen(m.call.Step)
+		err = w.applyEvent(m.call.Step)
 	}
 	if err != nil || len(moves) == 0 || w.generator.WithProbability(40) {
 		return err
 	}
 
+	// Repeat up to five of the last moves, with the greatest amounts that succeed.
 	r := newReplay(w)
 	r.greedy = true
-	r.repairs = 100
+	r.repairPercent = 100
 	return r.run(moves[len(moves)-w.generator.LogUniform(1, min(len(moves), 5)):])
 }
 
 // startAtMilestone starts a walk at the milestone that was picked for it, if any.
 type startAtMilestone struct{}
 
-func (startAtMilestone) apply(w *walker, tn *turn) (bool, error) {
-	g, m := w.generator, tn.from
+func (startAtMilestone) apply(w *walker, sc *stageContext) (bool, error) {
+	g, m := w.generator, sc.from
 	if m == nil {
 		return false, nil
 	}
-	tn.length = g.LogUniform(2, 8)
+	sc.length = g.LogUniform(2, 8)
 	m.picks++
 	w.actors = m.actors
-	if _, err := w.consult(stageShorten, tn); err != nil {
+	if _, err := w.runHeuristics(stageShorten, sc); err != nil {
 		return true, err
 	}
 
@@ -71,31 +76,31 @@ func (startAtMilestone) apply(w *walker, tn *turn) (bool, error) {
 	}
 	w.callAsActors()
 
-	resumed, err := w.consult(stageResume, tn)
+	resumed, err := w.runHeuristics(stageResume, sc)
 	if err == nil && !resumed {
 		err = w.returnTo(m.state, m.history)
 	}
 	if err == nil {
-		_, err = w.consult(stagePursue, tn)
+		_, err = w.runHeuristics(stageResumed, sc)
 	}
 	return true, err
 }
 
-// retryError tries to get the failed call of a milestone past its error.
+// retryError follows the start at the milestone of an error, and tries to get its failed call past that error.
 type retryError struct{}
 
-func (retryError) apply(w *walker, tn *turn) (bool, error) {
-	m := tn.from
+func (retryError) apply(w *walker, sc *stageContext) (bool, error) {
+	m := sc.from
 	if !m.failed || m.call == nil || w.Paused(m.call.target.Center) {
 		return false, nil
 	}
 	if m.picks%25 == 0 {
-		m.peak = 0 // the closest state may be a dead end
+		m.bestCloseness = 0 // the state that came closest may be a dead end, so let another replace it
 	}
 
-	w.style.insists = m.method.successes == 0
-	defer func() { w.style.insists = false }()
-	_, err := w.attempt(request{method: m.call.target, first: m.call, depth: 2})
+	w.profile.forcesSetup = m.method.successes == 0
+	defer func() { w.profile.forcesSetup = false }()
+	_, err := w.attempt(attemptRequest{method: m.call.target, first: m.call, setupDepth: 2})
 	return true, err
 }
 
@@ -103,17 +108,18 @@ func (retryError) apply(w *walker, tn *turn) (bool, error) {
 // be another strategy's.
 type startInCorpus struct{}
 
-func (s startInCorpus) apply(w *walker, _ *turn) (bool, error) {
+func (s startInCorpus) apply(w *walker, _ *stageContext) (bool, error) {
 	if len(w.corpus) == 0 || !w.generator.WithProbability(15) {
 		return false, nil
 	}
 	return true, s.begin(w)
 }
 
+// begin plays the updates, waits and upgrades of a recent corpus entry as the first moves of the walk.
 func (startInCorpus) begin(w *walker) error {
 	e, skip := w.corpus[0], w.generator.LogUniform(1, 16)
 	for i := len(w.corpus) - 1; i >= 0 && skip > 0; i-- {
-		if c := w.corpus[i]; c.novelty == newEdge && w.lengthOf(c.trace) <= maxResumeLength {
+		if c := w.corpus[i]; c.novelty == newEdge && w.lengthOf(c.trace) <= maxMilestoneSteps {
 			e, skip = c, skip-1
 		}
 	}
@@ -125,7 +131,7 @@ func (startInCorpus) begin(w *walker) error {
 		}
 	}
 
-	err := w.rewind(nil)
+	err := w.replayTo(nil)
 	labels := map[int]int{}
 	for t := w.base.Trace; t != nil; t = t.Before {
 		labels[t.Label] = t.Label
@@ -140,9 +146,9 @@ func (startInCorpus) begin(w *walker) error {
 		switch m := w.methodOf(&s); {
 		case err != nil || s.Times > 0:
 		case s.Action == sequence.Wait || s.Action == sequence.Upgrade:
-			err = w.happen(s)
+			err = w.applyEvent(s)
 		case s.Action == sequence.Call && m != nil && !m.Query:
-			_, err = w.play(&draft{Step: s, target: m})
+			_, err = w.play(&callDraft{Step: s, target: m})
 		}
 	}
 	return err

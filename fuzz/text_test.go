@@ -34,7 +34,7 @@ func TestStepsSurviveTheirText(t *testing.T) {
 	w.Ended = nil
 	actions := map[sequence.Action]bool{}
 	for range 60 {
-		if err := w.start(25); err != nil {
+		if err := w.startSequence(25); err != nil {
 			t.Fatal(err)
 		}
 		steps := sequence.Renumbered(w.Trace.Steps())

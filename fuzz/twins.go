@@ -18,24 +18,26 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// twins hands a worker's sequences to package twin. It has its own account of work, and its own random numbers.
-type twins struct {
+// twinScheduler decides which of a worker's sequences package twin checks, and when. That package runs a sequence on
+// two instances (twins) of a Go package, to find nondeterminism and snapshots that lose state. The scheduler has its
+// own account of work, and its own random numbers.
+type twinScheduler struct {
 	w      *worker
 	checks []*twinCheck
-	// checkers has one for each of the search's programs, once it is needed.
+	// checkers has a checker for each of the search's programs, created at its first use.
 	checkers map[*twin.Program]*twin.Checker
-	// prepared has those that have run the workload. The corpus folder is judged before that.
+	// prepared has the checkers that have run the workload. The corpus folder is judged before they do.
 	prepared map[*twin.Checker]bool
 	random   *rand.Rand
-	// corpusWork is what the running check has spent on the files of the corpus folder.
+	// corpusWork is the work that the running check has spent on the files of the corpus folder.
 	corpusWork uint64
 
-	// finders has the checker of each failure that was found.
+	// finders maps each failure to the checker that found it.
 	finders  map[*runner.Counterexample]*twin.Checker
 	warnings []*runner.Counterexample
-	// getters has the violations that end no search.
-	getters []*runner.Counterexample
-	// hint is the dependence that a search without --fail-on nondeterminism has seen, or nil.
+	// getterViolations has the violations in guessed getters, which end no search.
+	getterViolations []*runner.Counterexample
+	// hint is the nondeterminism that a brief check has seen, or nil. It becomes a note in the result.
 	hint *runner.Counterexample
 }
 
@@ -44,54 +46,63 @@ type twinCheck struct {
 	program *twin.Program
 	// check runs one sequence.
 	check func(*twin.Checker, *sequence.Trace) ([]twin.Finding, error)
-	// The check may spend percent of the worker's own work.
-	percent, spent uint64
-	// brief is set if a difference is no violation, and ends the check.
+	// percent limits the check's work, as a percentage of the worker's own work.
+	percent uint64
+	// spent is the check's work so far.
+	spent uint64
+	// brief is set for the check of Options.BriefTwins. Its first difference is no violation, and ends the check.
 	brief bool
 
-	// queue has the corpus entries that are still to be checked, up to the index queued. Those with new edges come
-	// last.
-	queue  [2][]*sequence.Trace
+	// queue has two stacks of corpus entries that are still to be checked. The second has the entries with new edges,
+	// and is emptied first.
+	queue [2][]*sequence.Trace
+	// queued is the number of corpus entries that have been put into queue.
 	queued int
-	// covered has the traces that were checked with the end of another. It is nil for snapshots, which are tried at
-	// the end of an entry.
+	// covered has the traces that need no check, since they end shortly before a checked trace ends. It is nil for the
+	// check of snapshots, which are tried at the end of an entry.
 	covered map[*sequence.Trace]bool
 }
 
 const (
-	// briefPercent and namedPercent are the shares of a check without its flag and with it.
-	briefPercent, namedPercent = 8, 200
-	// leastTwinWork is the share at which a brief check begins, since it must install the program first.
-	leastTwinWork = 40_000_000
+	// briefPercent is twinCheck.percent for a brief check.
+	briefPercent = 8
+	// failOnPercent is twinCheck.percent for a check whose problem is a violation, as with --fail-on.
+	failOnPercent = 200
+	// minBriefWork is the budget that a brief check must have earned before it begins, since it must install the
+	// program.
+	minBriefWork = 40_000_000
 )
 
-func (s *search) newTwins(w *worker) *twins {
-	t := &twins{w: w, checkers: map[*twin.Program]*twin.Checker{}, finders: map[*runner.Counterexample]*twin.Checker{},
-		prepared: map[*twin.Checker]bool{}, random: rand.New(rand.NewPCG(s.options.Seed, ^uint64(w.index)))}
+// newTwins returns the scheduler of w, with the checks that the search's options ask for.
+func (s *search) newTwins(w *worker) *twinScheduler {
+	t := &twinScheduler{w: w, checkers: map[*twin.Program]*twin.Checker{},
+		finders: map[*runner.Counterexample]*twin.Checker{}, prepared: map[*twin.Checker]bool{},
+		random: rand.New(rand.NewPCG(s.options.Seed, ^uint64(w.index)))}
 	add := func(c twinCheck) { t.checks = append(t.checks, &c) }
 
 	for _, p := range s.programs {
 		covered := map[*sequence.Trace]bool{}
 		switch {
 		case w.FailsOn(p.Name, sequence.ProblemNondeterminism):
-			add(twinCheck{program: p, check: (*twin.Checker).Nondeterminism, percent: namedPercent, covered: covered})
+			add(twinCheck{program: p, check: (*twin.Checker).Nondeterminism, percent: failOnPercent, covered: covered})
 		case s.options.BriefTwins && len(p.Hidden) == 0:
 			add(twinCheck{program: p, check: (*twin.Checker).Glance, percent: briefPercent, brief: true,
 				covered: covered})
 		}
 		if w.FailsOn(p.Name, sequence.ProblemSnapshots) && p.CanRestore() {
-			add(twinCheck{program: p, check: t.snapshots(), percent: namedPercent})
+			add(twinCheck{program: p, check: t.snapshots(), percent: failOnPercent})
 		}
 	}
 	return t
 }
 
-// snapshots returns the check of a program's own snapshots, with a generator for the calls that follow them.
-func (t *twins) snapshots() func(*twin.Checker, *sequence.Trace) ([]twin.Finding, error) {
-	var g *generator
+// snapshots returns the check of a program's own Snapshot and Restore. It generates the calls that both twins get after
+// the snapshot.
+func (t *twinScheduler) snapshots() func(*twin.Checker, *sequence.Trace) ([]twin.Finding, error) {
+	var g *stepGenerator
 	return func(c *twin.Checker, trace *sequence.Trace) ([]twin.Finding, error) {
 		if g == nil {
-			g = &generator{valuer: newValuer(c.Runner(), t.random)}
+			g = &stepGenerator{valueGenerator: newValueGenerator(c.Runner(), t.random)}
 			g.findCallers()
 		}
 
@@ -105,7 +116,7 @@ func (t *twins) snapshots() func(*twin.Checker, *sequence.Trace) ([]twin.Finding
 				return g.wait()
 			}
 			if m := &t.w.mixer; len(m.groups) > 0 && g.WithProbability(40) {
-				return m.draw(g)
+				return m.randomEntry(g)
 			}
 			s, ok := t.typedCall(c.Runner())
 			if !ok {
@@ -119,8 +130,9 @@ func (t *twins) snapshots() func(*twin.Checker, *sequence.Trace) ([]twin.Finding
 	}
 }
 
-// typedCall half the time returns a call for the state of r that is likely to succeed, by what the worker has learned.
-func (t *twins) typedCall(r *runner.Runner) (s sequence.Step, ok bool) {
+// typedCall returns a call that is likely to succeed in the state of r, by what the worker has learned. Half the time
+// it returns none.
+func (t *twinScheduler) typedCall(r *runner.Runner) (s sequence.Step, ok bool) {
 	g := t.w.generator
 	if g.typed == nil || t.random.IntN(2) == 0 {
 		return s, false
@@ -136,15 +148,15 @@ func (t *twins) typedCall(r *runner.Runner) (s sequence.Step, ok bool) {
 	return s, false
 }
 
-// follow gives each check its share of the worker's work so far. It is called after each sequence.
-func (t *twins) follow() error {
+// afterSequence runs each check until it has used its share of the worker's work so far.
+func (t *twinScheduler) afterSequence() error {
 	for _, c := range t.checks {
 		share := t.w.Work / 100 * c.percent
-		if c.brief && (share < leastTwinWork || t.hint != nil) {
+		if c.brief && (share < minBriefWork || t.hint != nil) {
 			continue
 		}
 
-		// The sequence that has just ended is the last choice, and so gets what the corpus leaves.
+		// Corpus entries come first. The sequence that has just ended is checked only if work is left after them.
 		for ended := t.w.Trace; c.spent < share && !t.w.done(); {
 			trace, isNew := c.next(t.w.corpus)
 			if trace == nil {
@@ -161,8 +173,9 @@ func (t *twins) follow() error {
 	return nil
 }
 
-// finish checks the rest of the corpus for the problems that are named, after the worker has taken its last step.
-func (t *twins) finish() error {
+// finish checks more of the remaining corpus entries, after the worker has taken its last step. It skips brief checks,
+// and gives each other check half as much work again, or at least seedWork.
+func (t *twinScheduler) finish() error {
 	for _, c := range t.checks {
 		limit := c.spent + max(c.spent/2, seedWork)
 		for first := c.spent == 0; !c.brief && c.spent < limit && !t.ended(); first = false {
@@ -183,12 +196,13 @@ func (t *twins) finish() error {
 }
 
 // ended reports whether the search was stopped, as opposed to having taken all its steps.
-func (t *twins) ended() bool {
-	return t.w.search.limit.Load() == 0 || t.w.foundEnough()
+func (t *twinScheduler) ended() bool {
+	return t.w.search.stepLimit.Load() == 0 || t.w.foundEnough()
 }
 
-// next returns the latest entry of the corpus that was not checked yet, or nil. isNew is set if it has a new edge.
-func (c *twinCheck) next(corpus []*entry) (_ *sequence.Trace, isNew bool) {
+// next returns the newest corpus entry that was not checked yet, or nil. Entries with a new edge come first, and have
+// isNew set.
+func (c *twinCheck) next(corpus []*corpusEntry) (_ *sequence.Trace, isNew bool) {
 	for ; c.queued < len(corpus); c.queued++ {
 		e, urgent := corpus[c.queued], 0
 		if e.novelty == newEdge {
@@ -205,6 +219,7 @@ func (c *twinCheck) next(corpus []*entry) (_ *sequence.Trace, isNew bool) {
 				continue
 			}
 
+			// Twins always differ in the last twin.Window calls of a sequence, so its longest prefixes need no check.
 			uncovered := max(0, trace.Len()-twin.Window/2)
 			for part := trace; c.covered != nil && part.Len() > uncovered; part = part.Before {
 				c.covered[part] = true
@@ -216,7 +231,7 @@ func (c *twinCheck) next(corpus []*entry) (_ *sequence.Trace, isNew bool) {
 }
 
 // check runs one sequence, and records what it shows.
-func (t *twins) check(c *twinCheck, trace *sequence.Trace, isNew bool) error {
+func (t *twinScheduler) check(c *twinCheck, trace *sequence.Trace, isNew bool) error {
 	// The first check pays for the installation.
 	var before uint64
 	if checker := t.checkers[c.program]; checker != nil {
@@ -255,20 +270,20 @@ func (t *twins) check(c *twinCheck, trace *sequence.Trace, isNew bool) error {
 	return err
 }
 
-// foundInGetter records a violation that ends no search, and reports it to the listener once.
-func (t *twins) foundInGetter(f *runner.Counterexample) {
-	t.getters = append(t.getters, f)
+// foundInGetter records a violation in a guessed getter, which ends no search, and reports it to the listener once.
+func (t *twinScheduler) foundInGetter(f *runner.Counterexample) {
+	t.getterViolations = append(t.getterViolations, f)
 
 	s := t.w.search
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.getters[f.Key] == nil {
-		s.getters[f.Key] = s.target.Describe(f)
-		s.announce(s.getters[f.Key])
+	if s.getterViolations[f.Key] == nil {
+		s.getterViolations[f.Key] = s.target.Describe(f)
+		s.announce(s.getterViolations[f.Key])
 	}
 }
 
-// announce gives v its time, and reports it to the listener. The caller holds s.mu.
+// announce sets v.FoundAfter, and reports v to the listener. The caller holds s.mu.
 func (s *search) announce(v *runner.Failure) {
 	v.FoundAfter = time.Since(s.began).Seconds()
 	if s.listener.Found != nil {
@@ -276,20 +291,21 @@ func (s *search) announce(v *runner.Failure) {
 	}
 }
 
-func (t *twins) checker(p *twin.Program) (_ *twin.Checker, err error) {
+// checker returns the checker of p, which it creates if need be.
+func (t *twinScheduler) checker(p *twin.Program) (_ *twin.Checker, err error) {
 	if t.checkers[p] == nil {
 		c, err := p.NewChecker(t.w.search.engine)
 		if err != nil {
 			return nil, err
 		}
-		c.Ended = func() bool { return t.w.search.limit.Load() == 0 }
-		c.FoundRow = t.w.search.foundRow
+		c.Ended = func() bool { return t.w.search.stepLimit.Load() == 0 }
+		c.FoundRow = t.w.search.foundFieldDiff
 		t.checkers[p] = c
 	}
 	return t.checkers[p], nil
 }
 
-func (t *twins) close() (err error) {
+func (t *twinScheduler) close() (err error) {
 	for _, c := range t.checkers {
 		err = errors.Join(err, c.Close())
 	}
@@ -320,7 +336,7 @@ func (w *worker) newRunner(cfg fsm.Config) (*runner.Runner, error) {
 		r, ok := hooks.ParseRead(line)
 		if key := (sizedSite{id, r.Site, bits.Len(uint(r.Size - 1))}); ok && !seen[key] {
 			seen[key] = true
-			w.coverage.novelty, w.own.novelty = newEdge, newEdge
+			w.coverage.novelty, w.userCoverage.novelty = newEdge, newEdge
 		}
 	}
 
@@ -341,14 +357,14 @@ func (s *search) twinTotals() twin.Totals {
 	return totals
 }
 
-// twinViolation shrinks a violation that twins have found, and confirms it on the engine plain.
+// twinViolation shrinks a violation that twins have found, and confirms it on plain, an engine without coverage probes.
 func (s *search) twinViolation(ctx context.Context, f *runner.Counterexample,
 	plain *canister.Engine) (*runner.Failure, error) {
 	s.phase("shrinking " + display.Count(uint64(f.Trace.Size()), "step"))
 	return s.finderOf(f).Violation(ctx, f, plain)
 }
 
-// finderOf returns the checker that has found f, after the search has ended.
+// finderOf returns the checker that has found f, and lets it run on although the search has ended.
 func (s *search) finderOf(f *runner.Counterexample) *twin.Checker {
 	i := slices.IndexFunc(s.workers, func(w *worker) bool { return w.twins.finders[f] != nil })
 	c := s.workers[i].twins.finders[f]
@@ -356,32 +372,34 @@ func (s *search) finderOf(f *runner.Counterexample) *twin.Checker {
 	return c
 }
 
-// foundRow reports a field that differs to the listener, once. It ends no search.
-func (s *search) foundRow(v *runner.Failure) {
+// foundFieldDiff reports a field difference to the listener, once for each field. It ends no search.
+func (s *search) foundFieldDiff(v *runner.Failure) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.firstRow(v) == nil {
-		s.rows = append(s.rows, v)
+	if s.firstFieldDiff(v) == nil {
+		s.fieldDiffs = append(s.fieldDiffs, v)
 		s.announce(v)
 	}
 }
 
-// firstRow returns the row that foundRow has reported for the field of v, or nil.
-func (s *search) firstRow(v *runner.Failure) *runner.Failure {
-	for _, row := range s.rows {
-		if row.Canister == v.Canister && row.Field.Name == v.Field.Name {
-			return row
+// firstFieldDiff returns the difference that foundFieldDiff has reported for the field of v, or nil.
+func (s *search) firstFieldDiff(v *runner.Failure) *runner.Failure {
+	for _, diff := range s.fieldDiffs {
+		if diff.Canister == v.Canister && diff.Field.Name == v.Field.Name {
+			return diff
 		}
 	}
 	return nil
 }
 
-// finishRows adds the fields that differ with no consequence found to result, after its violations.
-func (s *search) finishRows(ctx context.Context, result *runner.Result, plain *canister.Engine) error {
-	if len(s.rows) > 0 {
+// finishFieldDiffs shrinks the field differences for which no consequence was found, and adds them to result after its
+// violations.
+func (s *search) finishFieldDiffs(ctx context.Context, result *runner.Result, plain *canister.Engine) error {
+	if len(s.fieldDiffs) > 0 {
 		s.phase("shrinking the examples of fields")
 	}
 	for _, p := range s.programs {
+		// One checker collects the differences of all workers.
 		var first *twin.Checker
 		for _, w := range s.workers {
 			if c := w.twins.checkers[p]; c != nil {
@@ -394,14 +412,14 @@ func (s *search) finishRows(ctx context.Context, result *runner.Result, plain *c
 		}
 
 		first.Ended = nil
-		rows, err := first.Rows(ctx, result.Violations, plain)
+		diffs, err := first.Rows(ctx, result.Violations, plain)
 		if err != nil {
 			return err
 		}
-		for _, row := range rows {
-			s.origins[row.Failure] = row.Origin
-			row.FoundAfter = s.firstRow(row.Failure).FoundAfter
-			result.Violations = append(result.Violations, row.Failure)
+		for _, diff := range diffs {
+			s.unshrunk[diff.Failure] = diff.Origin
+			diff.FoundAfter = s.firstFieldDiff(diff.Failure).FoundAfter
+			result.Violations = append(result.Violations, diff.Failure)
 		}
 	}
 	return nil
@@ -410,8 +428,9 @@ func (s *search) finishRows(ctx context.Context, result *runner.Result, plain *c
 // maxTwinWarnings limits the warnings of twins, each of which takes some shrinking.
 const maxTwinWarnings = 4
 
-// finishTwins adds the warnings of all workers' twins to result, and the line about a dependence that brief twins have
-// seen. It is for a search with at most rows: a violation might disprove a warning that no reply has differed.
+// finishTwins adds the warnings of all workers' twins to result, and the note about nondeterminism that a brief check
+// has seen. It is only for a search that found no violation other than field differences: a violation might disprove a
+// warning which says that no reply has differed.
 func (s *search) finishTwins(ctx context.Context, result *runner.Result) error {
 	var warnings []*runner.Counterexample
 	var hint *runner.Counterexample

@@ -57,7 +57,7 @@ func TestRowOfASecondSearchDisplacesOnlyItself(t *testing.T) {
 	row := func(name string) *runner.Failure { return failure(name, &runner.Field{Name: name}) }
 
 	result := &runner.Result{Violations: []*runner.Failure{row("T.a")}}
-	first := refusals{others: []*runner.Failure{row("T.a"), row("T.b"), failure("replies", nil)}}
+	first := firstFindings{others: []*runner.Failure{row("T.a"), row("T.b"), failure("replies", nil)}}
 	first.addTo(result)
 	if len(result.Violations) != 3 {
 		t.Errorf("got %d failures, want two rows and a violation", len(result.Violations))
@@ -86,7 +86,7 @@ func TestSecondEntryOfAMapIsRewarded(t *testing.T) {
 	check(s.startWorkers())
 
 	w := s.workers[0]
-	w.until = shortWork
+	w.workDeadline = shortWork
 	call := func(method, text string) {
 		arg, err := candid.Encode(text, nil)
 		check(err)

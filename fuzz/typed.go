@@ -9,15 +9,16 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/typed"
 )
 
-// typedCalls is the strategy for Go packages. It makes calls that are likely to succeed (see package typed), and
-// mostly starts where a sequence has reached rare code in the user's own packages (see leads).
+// typedCalls is the strategy for Go packages. It generates sequences of calls that are likely to succeed (see package
+// typed), and mostly starts at a saved state that has reached rare code in the user's own packages (see resumePoints).
 type typedCalls struct {
 	// methods holds the methods of Go packages by their cost centers.
 	methods map[int]*runner.Method
+	// updates is the number of update methods in methods.
 	updates int
 }
 
-// newTypedCalls returns the strategy, and gives w's generator what it learns.
+// newTypedCalls returns the strategy. It also sets w.generator.typed, so that other strategies use what it learns.
 func newTypedCalls(w *worker) *typedCalls {
 	c := &typedCalls{methods: map[int]*runner.Method{}}
 	var described []typed.Method
@@ -55,7 +56,7 @@ func (c *typedCalls) explore(w *worker) error {
 	var err error
 	resumed, length := false, g.LogUniform(4, 20)
 	if !g.WithProbability(15) {
-		resumed, err = w.leads.resume(w)
+		resumed, err = w.resumePoints.resume(w)
 	}
 	if !resumed {
 		length *= 2
@@ -66,7 +67,7 @@ func (c *typedCalls) explore(w *worker) error {
 	}
 
 	// An upgrade comes late, in a state that the other strategies may never reach, and some calls follow it.
-	waits, upgradeAt := g.sometimes(sequence.FaultTime, 0, 0, 5, 15), g.sometimes(sequence.FaultUpgrades, 0, length-3)
+	waits, upgradeAt := g.faultRate(sequence.FaultTime, 0, 0, 5, 15), g.faultRate(sequence.FaultUpgrades, 0, length-3)
 	for i := 0; i < length && err == nil; i++ {
 		if i > 0 && i == upgradeAt {
 			if s := g.upgrade(); s.Action != 0 {
@@ -81,18 +82,18 @@ func (c *typedCalls) explore(w *worker) error {
 		if err == nil {
 			rare, err = c.call(w)
 		}
-		if rare && i < maxLeadLength {
+		if rare && i < maxResumeSteps {
 			length = max(length, i+5)
 		}
 	}
 	if err != nil {
 		return err
 	}
-	return w.finish(generate.Pick(g, []int{0, 0, 0, 1, 3}))
+	return w.endSequence(generate.Pick(g, []int{0, 0, 0, 1, 3}))
 }
 
 // wait returns a wait that is mostly short. A long one would end all leases and deadlines at once.
-func (*typedCalls) wait(g *generator) sequence.Step {
+func (*typedCalls) wait(g *stepGenerator) sequence.Step {
 	if g.WithProbability(50) {
 		return g.relevantWait()
 	}
@@ -100,8 +101,8 @@ func (*typedCalls) wait(g *generator) sequence.Step {
 	return sequence.Step{Action: sequence.Wait, Number: int64(wait)}
 }
 
-// call applies one generated call, and tells the generator its result. It reports whether an update has succeeded that
-// seldom does.
+// call applies one generated call, and tells the generator its result. It reports whether the call was a successful
+// update of a method that seldom succeeds.
 func (c *typedCalls) call(w *worker) (rare bool, err error) {
 	g := w.generator
 	center, arg, ok := g.typed.Next(w.Calls, func(center int) bool { return !w.Paused(center) })
@@ -113,16 +114,16 @@ func (c *typedCalls) call(w *worker) (rare bool, err error) {
 	before := *counts
 	err = w.step(sequence.Step{Action: sequence.Call, Caller: generate.Pick(g, g.Callers), Canister: m.Canister,
 		Method: m.Name, Arg: arg})
-	if counts.Calls == before.Calls {
+	if counts.Calls == before.Calls { // the call did not run, so there is nothing to learn
 		return false, err
 	}
 
 	succeeded := counts.Succeeded > before.Succeeded
-	g.typed.Learn(succeeded, w.own.depth)
+	g.typed.Learn(succeeded, w.userCoverage.depth)
 	if !succeeded || m.Query || err != nil {
 		return false, err
 	}
 
-	w.leads.note(w)
+	w.resumePoints.note(w)
 	return g.typed.IsRare(center), nil
 }

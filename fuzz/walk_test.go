@@ -58,11 +58,11 @@ func TestGapsIgnoreArithmetic(t *testing.T) {
 		{Site: 1, A: 954 << 49, B: 875 << 49},          // digits of big integers
 		{Site: 3, A: 5_260_536, B: 67_108_864 + 1<<12}, // addresses
 	}
-	meter := gapMeter{amountSites: map[uint32]bool{}}
+	meter := distanceMeter{amountSites: map[uint32]bool{}}
 	for range 100 { // sites are sampled
-		meter.findAmountSites(w, comparisons, tried{call: &draft{Arg: arg}})
+		meter.findAmountSites(w, comparisons, tryResult{call: &callDraft{Arg: arg}})
 	}
-	if gaps := meter.gapsIn(comparisons); len(gaps) != 1 || gaps[0].closeness != 0.5 {
+	if gaps := meter.distancesIn(comparisons); len(gaps) != 1 || gaps[0].closeness != 0.5 {
 		t.Errorf("gaps %v, want only that of the balance", gaps)
 	}
 }
@@ -72,7 +72,7 @@ func TestWalksLeaveAccidentalPaths(t *testing.T) {
 	accident := &milestone{kind: kindPath, state: &w.First, score: 30, hits: 1, picks: 20}
 	repeatable := &milestone{kind: kindPath, state: &w.First, score: 3, hits: 8, picks: 20}
 	for range 20 {
-		if m := w.milestones.rare([]*milestone{accident, repeatable}); m != repeatable {
+		if m := w.milestones.pickRare([]*milestone{accident, repeatable}); m != repeatable {
 			t.Fatalf("picked %+v", m)
 		}
 	}
@@ -94,8 +94,8 @@ func TestLinkLift(t *testing.T) {
 // Shortening must end with a history that reaches the milestone again, and leave no check switched off.
 func TestShortenKeepsOnlyTheNeededMoves(t *testing.T) {
 	w := newTestWorker(t, typedTarget(t), true).walker
-	w.Ended, w.until = nil, 1<<62
-	newStyle(w)
+	w.Ended, w.workDeadline = nil, 1<<62
+	newWalkProfile(w)
 	if err := w.beginAtStart(); err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +106,7 @@ func TestShortenKeepsOnlyTheNeededMoves(t *testing.T) {
 		}
 	}
 	w.generator.Callers = w.actors
-	if ok, err := w.attempt(request{method: inc}); err != nil || !ok {
+	if ok, err := w.attempt(attemptRequest{method: inc}); err != nil || !ok {
 		t.Fatal(ok, err)
 	}
 	m := w.milestones.byKind[kindOutcome][0]
@@ -125,7 +125,7 @@ func TestShortenKeepsOnlyTheNeededMoves(t *testing.T) {
 // Drafts copy and replace bytes of earlier messages. The results must still have the method's types.
 func TestDraftsAreValid(t *testing.T) {
 	w := newTestWorker(t, typedTarget(t), true).walker
-	w.Ended, w.until = nil, 1<<62
+	w.Ended, w.workDeadline = nil, 1<<62
 	m := w.Apps[0].Last.ByName["inc"]
 	for range 20 {
 		if err := w.walk(); err != nil {
@@ -167,8 +167,8 @@ func TestFindLimit(t *testing.T) {
 }
 
 func TestSlotPrefersTheOptionThatSucceeds(t *testing.T) {
-	v := newTestWorker(t, typedTarget(t), false).generator.valuer
-	var s slot
+	v := newTestWorker(t, typedTarget(t), false).generator.valueGenerator
+	var s decisionPoint
 	var chosen [3]int
 	for range 1000 {
 		option := s.choose(v, []float64{1, 1, 0})
@@ -186,10 +186,10 @@ func TestWalksCheckInvariantsAfterRefusals(t *testing.T) {
 		(global.set $y (global.get $x)) (call $reject (i32.const 110) (i32.const 4)))`,
 		`(func (export "canister_query invariant_y") (call $answer (i32.eqz (global.get $y))))`)
 	w := newTestWorker(t, newTestTarget(t, testConfig{}, app), true).walker
-	w.Ended, w.until = nil, 1<<62
+	w.Ended, w.workDeadline = nil, 1<<62
 	play := func(name string) (bool, error) {
 		call := sequence.Step{Action: sequence.Call, Canister: "app", Method: name, Caller: w.Users[0].Principal}
-		return w.play(&draft{Step: call, target: w.Apps[0].Last.ByName[name]})
+		return w.play(&callDraft{Step: call, target: w.Apps[0].Last.ByName[name]})
 	}
 	for _, name := range []string{"refuse", "refuse", "inc"} {
 		if ok, err := play(name); err != nil || ok != (name == "inc") {
@@ -212,10 +212,10 @@ func TestWalksContinueAfterRefusals(t *testing.T) {
 		`(func (export "canister_update refuse")
 			(global.set $y (i32.const 1)) (call $reject (i32.const 110) (i32.const 4)))`, xIsZero)
 	w := newTestWorker(t, newTestTarget(t, testConfig{}, app), true).walker
-	w.Ended, w.until = nil, 1<<62
+	w.Ended, w.workDeadline = nil, 1<<62
 	play := func(name string) (bool, error) {
 		call := sequence.Step{Action: sequence.Call, Canister: "app", Method: name, Caller: w.Users[0].Principal}
-		return w.play(&draft{Step: call, target: w.Apps[0].Last.ByName[name]})
+		return w.play(&callDraft{Step: call, target: w.Apps[0].Last.ByName[name]})
 	}
 	for _, name := range []string{"refuse", "inc"} { // the refusal is undone
 		if ok, err := play(name); err != nil || ok != (name == "inc") {

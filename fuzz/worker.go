@@ -14,72 +14,75 @@ import (
 )
 
 const (
-	// maxEntries bounds a worker's corpus.
-	maxEntries = 4096
+	// maxCorpusEntries limits a worker's corpus.
+	maxCorpusEntries = 4096
 	// maxPages limits the memory pages of a worker's saved states and its current state together to 512 MiB. The
 	// initial state does not count.
 	maxPages = 2 * runner.MaxSavedPages
 	// maxLength bounds the steps of a sequence. A repeated call counts once.
 	maxLength = 50_000
-	// maxWarnings limits the distinct warnings that a search reports. It also limits the distinct violations with
+	// maxFindings limits the distinct warnings that a search reports. It also limits the distinct violations with
 	// Options.KeepGoing: a worker stops once it has found this many.
-	maxWarnings = 32
+	maxFindings = 32
 )
 
-// worker is one of a search's parallel jobs.
+// worker is one of a search's parallel jobs. It runs the fuzzing loop on a state machine of its own, with its own
+// corpus and coverage. Its budgets are in work: a deterministic estimate of CPU time, whose total so far is
+// Runner.Work.
 type worker struct {
 	*runner.Runner
-	generator *generator
-	coverage  *coverage
-	own       *ownCoverage
-	search    *search
-	index     int
+	generator    *stepGenerator
+	coverage     *coverage
+	userCoverage *userCoverage
+	search       *search
+	index        int
 
-	strategies []*scheduled
+	strategies []*scheduledStrategy
 	// walker is one of the strategies. Its milestones hold saved states, as the corpus does.
 	walker     *walker
 	mixer      mixer
 	bursts     *bursts
-	twins      *twins
-	translator *translator
+	twins      *twinScheduler
+	translator *jsonTranslator
 
-	corpus []*entry
-	leads  leads
+	corpus []*corpusEntry
+	// resumePoints has the saved states at which the strategy typedCalls resumes.
+	resumePoints resumePoints
 	// onNewEdge holds the functions that are called with each entry that has reached a new edge.
-	onNewEdge []func(*entry)
-	// beforeCall is the saved state before the current sequence's last call. pinned is a saved state that the current
-	// strategy returns to repeatedly.
-	beforeCall, pinned *runner.State
+	onNewEdge []func(*corpusEntry)
+	// beforeCall is the saved state before the current sequence's last call.
+	beforeCall *runner.State
+	// pinned is a saved state to which the current strategy returns repeatedly.
+	pinned *runner.State
 	// held holds further saved states that the current strategy still needs (see hold).
 	held []*runner.State
-	// latest is the most recent short sequence of the strategy fresh. The solver sometimes starts from it.
-	latest *sequence.Trace
+	// latestFresh is the most recent short sequence of the strategy fresh. The solver sometimes starts from it.
+	latestFresh *sequence.Trace
 	// seeding is set until the opening sequence and those from the workload and the corpus folder have run.
 	seeding bool
-	// base is the state in which sequences start: that after the workload, or else the initial one. unprepared is set
-	// while a sequence runs without the workload, and so may not enter the corpus.
-	base       *runner.State
-	unprepared bool
-	// firstPages is the number of memory pages in that state.
-	firstPages uint64
-	// until is the value of Work, the worker's total cost so far, at which the current sequence is cut short.
-	until uint64
-	// restPaidAt limits how often a step that drains pending calls and timers (Rest) may raise its sequence's cost
-	// limit by restWork: not before Work has reached this value. It keeps an application whose calls or timers
-	// never end from dominating the search.
-	restPaidAt uint64
-	// lastEdge is the value of Work, the worker's total cost so far, when it last covered a new control-flow edge.
-	lastEdge uint64
+	// base is the state in which sequences start: the state after the workload, or else the initial state.
+	base *runner.State
+	// withoutWorkload is set while a sequence runs without the workload. Such a sequence may not enter the corpus.
+	withoutWorkload bool
+	// basePages is the number of memory pages in base.
+	basePages uint64
+	// workDeadline is the value of Work at which the current sequence is cut short.
+	workDeadline uint64
+	// nextLongRestAt is the value of Work from which a Rest step, which drains pending calls and timers, may again get
+	// restWork. It keeps an application whose calls or timers never end from dominating the search.
+	nextLongRestAt uint64
+	// workAtLastEdge is the value that Work had when the worker last covered a new edge.
+	workAtLastEdge uint64
 
-	// found holds the first example of each distinct violation, and warnings the shortest example of each distinct
-	// warning.
-	found    []finding
+	// found holds the first example of each distinct violation.
+	found []finding
+	// warnings holds the shortest example of each distinct warning.
 	warnings []*runner.Counterexample
 	suspects nilSuspects
-	// failedFiles has the file of each violation that judgeCorpus has found.
+	// failedFiles maps each violation that judgeCorpus has found to its file.
 	failedFiles map[*runner.Counterexample]*corpusFile
 
-	// The numbers of steps and of corpus entries, published for the goroutine that reports progress.
+	// These publish the numbers of steps and of corpus entries for the goroutine that reports progress.
 	shownSteps, shownEntries atomic.Uint64
 }
 
@@ -91,16 +94,16 @@ type finding struct {
 
 func (s *search) newWorker(index int) (*worker, error) {
 	w := &worker{search: s, index: index, coverage: &coverage{seen: map[*canister.Module][]byte{},
-		origins: map[*canister.Module][]origin{}, total: &s.coverage}}
-	w.own = &ownCoverage{all: w.coverage, modules: map[*canister.Module]*ownEdges{}}
+		origins: map[*canister.Module][]edgeOrigin{}, total: &s.coverage}}
+	w.userCoverage = &userCoverage{all: w.coverage, modules: map[*canister.Module]*userEdges{}}
 	var err error
-	if w.Runner, err = w.newRunner(fsm.Config{Engine: s.engine, Observer: w.own}); err != nil {
+	if w.Runner, err = w.newRunner(fsm.Config{Engine: s.engine, Observer: w.userCoverage}); err != nil {
 		return nil, err
 	}
 	w.base = &w.First
 	w.failedFiles = map[*runner.Counterexample]*corpusFile{}
-	w.leads.byPath = map[uint64]*pathLeads{}
-	w.firstPages = w.Pages
+	w.resumePoints.byPath = map[uint64]*pathStates{}
+	w.basePages = w.Pages
 
 	w.Bounded = true
 	w.SkipsRefused = s.skipsRefused()
@@ -108,9 +111,10 @@ func (s *search) newWorker(index int) (*worker, error) {
 	w.Warn = w.noteWarning
 	w.Kept = w.savedStates
 	w.Ended = w.sequenceEnded
-	w.Stats.LastPath = w.own.lastPath
+	w.Stats.LastPath = w.userCoverage.lastPath
 
-	w.generator = &generator{valuer: newValuer(w.Runner, rand.New(rand.NewPCG(s.options.Seed, uint64(index))))}
+	w.generator = &stepGenerator{valueGenerator: newValueGenerator(w.Runner,
+		rand.New(rand.NewPCG(s.options.Seed, uint64(index))))}
 	w.generator.findCallers()
 	w.walker = newWalker(w)
 	w.strategies = newStrategies(w)
@@ -120,6 +124,7 @@ func (s *search) newWorker(index int) (*worker, error) {
 	return w, nil
 }
 
+// isNew reports whether f is a violation that the worker has not found before.
 func (w *worker) isNew(f *runner.Counterexample) bool {
 	return w.IsViolation(f) && !w.hasFound(f.Key)
 }
@@ -128,6 +133,7 @@ func (w *worker) hasFound(k runner.Key) bool {
 	return slices.ContainsFunc(w.found, func(old finding) bool { return old.Key == k })
 }
 
+// noteWarning keeps f if it is the first or the shortest example of its warning.
 func (w *worker) noteWarning(f *runner.Counterexample) {
 	if f.FollowsGeneratedNil && !w.IsViolation(f) {
 		w.suspects.add(f)
@@ -136,7 +142,7 @@ func (w *worker) noteWarning(f *runner.Counterexample) {
 	i := slices.IndexFunc(w.warnings, func(old *runner.Counterexample) bool { return old.Key == f.Key })
 	switch {
 	case w.IsViolation(f):
-	case i < 0 && len(w.warnings) < maxWarnings:
+	case i < 0 && len(w.warnings) < maxFindings:
 		w.warnings = append(w.warnings, f)
 	case i >= 0 && f.Trace.Size() < w.warnings[i].Trace.Size():
 		w.warnings[i] = f
@@ -146,22 +152,23 @@ func (w *worker) noteWarning(f *runner.Counterexample) {
 // done reports whether the worker's search has ended.
 func (w *worker) done() bool {
 	w.shownSteps.Store(w.countedSteps())
-	return w.Executed >= w.search.stepsOf(w) || w.foundEnough()
+	return w.Executed >= w.search.stepLimitOf(w) || w.foundEnough()
 }
 
 // foundEnough reports whether the worker's violations end its search.
 func (w *worker) foundEnough() bool {
-	return len(w.found) >= maxWarnings || len(w.found) > 0 && !w.search.options.KeepGoing
+	return len(w.found) >= maxFindings || len(w.found) > 0 && !w.search.options.KeepGoing
 }
 
+// sequenceEnded reports whether the current sequence must be cut short.
 func (w *worker) sequenceEnded() bool {
-	return w.done() || w.Work > w.until || w.Pages > w.firstPages+maxPages || w.Trace.Len() >= maxLength
+	return w.done() || w.Work > w.workDeadline || w.Pages > w.basePages+maxPages || w.Trace.Len() >= maxLength
 }
 
 // maxIdle is the number of sequences in a row without a step after which a worker gives up.
 const maxIdle = 1000
 
-// run searches until the worker is done. Errors are failures of the host.
+// run runs the seeds, and then one sequence after another until the worker is done. Errors are failures of the host.
 func (w *worker) run(seeds [][]sequence.Step) error {
 	err := w.runSeeds(seeds)
 
@@ -173,19 +180,21 @@ func (w *worker) run(seeds [][]sequence.Step) error {
 		}
 
 		work, executed := w.Work, w.Executed
-		err = w.runSequence(s.work(w.Work), func() error { return w.translator.explore(s) })
+		err = w.runSequence(s.workLimit(w.Work), func() error { return w.translator.explore(s) })
 		w.charge(s, w.Work-work)
+
+		// Techniques that are not strategies get their turn after each sequence.
 		if err == nil {
 			err = w.repeatWithoutNil()
 		}
 		if err == nil {
-			err = w.twins.follow()
+			err = w.twins.afterSequence()
 		}
 		if err == nil {
-			err = w.bursts.follow(w.Work - work)
+			err = w.bursts.afterSequence(w.Work - work)
 		}
 		if err == nil {
-			err = w.translator.follow()
+			err = w.translator.afterSequence()
 		}
 
 		idle++
@@ -196,10 +205,10 @@ func (w *worker) run(seeds [][]sequence.Step) error {
 	return err
 }
 
-// runSequence calls run to generate and apply one sequence, which is cut short once it has taken the given work. If it
-// ends in a violation, runSequence records that and returns nil.
+// runSequence calls run to generate and apply one sequence, which is cut short once it has taken the given work. If the
+// sequence ends in a violation, runSequence records the violation and returns nil.
 func (w *worker) runSequence(work uint64, run func() error) error {
-	w.until = w.Work + work
+	w.workDeadline = w.Work + work
 	w.RetryFullFuel = false
 	w.pinned = nil
 
@@ -217,8 +226,8 @@ func (w *worker) runSequence(work uint64, run func() error) error {
 	}
 
 	// Up to LeastCollect of the pages may be garbage that the runner has not freed yet.
-	if w.Pages > w.firstPages+runner.MaxSavedPages+runner.LeastCollect {
-		return w.shed()
+	if w.Pages > w.basePages+runner.MaxSavedPages+runner.LeastCollect {
+		return w.evictStates()
 	}
 	return nil
 }
@@ -232,35 +241,35 @@ func (w *worker) step(s sequence.Step) error {
 	}
 
 	// The strategies that change an entry's last call resume from here.
-	if s.Action == sequence.Call && w.saves() {
+	if s.Action == sequence.Call && w.savesStates() {
 		w.beforeCall = new(w.Save())
 	}
 
 	// Telling calls that never end from slow ones takes more work than a sequence has, so a rest gets extra work. The
-	// worker must then spend a multiple of the excess elsewhere before another rest does.
-	if s.Action == sequence.Rest && w.Work >= w.restPaidAt {
+	// worker must then spend a multiple of the excess elsewhere before another rest gets any.
+	if s.Action == sequence.Rest && w.Work >= w.nextLongRestAt {
 		before := w.Work
-		w.until = max(w.until, w.Work+restWork)
+		w.workDeadline = max(w.workDeadline, w.Work+restWork)
 		defer func() {
 			excess := max(w.Work-before, shortWork) - shortWork
-			w.restPaidAt = w.Work + runner.CreditShare*excess
+			w.nextLongRestAt = w.Work + runner.CreditShare*excess
 		}()
 	}
 
 	w.coverage.novelty = nothingNew
-	w.own.reset()
+	w.userCoverage.reset()
 	err := w.translator.apply(s)
 	if err == runner.ErrSkipped {
 		return nil
 	}
 	if err == nil && w.coverage.novelty != nothingNew {
-		w.addEntry(w.coverage.novelty, w.own.novelty)
+		w.addEntry(w.coverage.novelty, w.userCoverage.novelty)
 	}
 	return err
 }
 
-// saves reports whether the worker saves states for its strategies. A judge runs no strategy.
-func (w *worker) saves() bool { return w.search.options.saves() && !w.isJudge() }
+// savesStates reports whether the worker saves states for its strategies. A nativeWorker runs no strategy.
+func (w *worker) savesStates() bool { return w.search.options.savesStates() && !w.isNativeWorker() }
 
 func (w *worker) steps(steps []sequence.Step) error {
 	for _, s := range steps {
@@ -289,6 +298,7 @@ func (w *worker) hold(s *runner.State) (release func()) {
 	return func() { w.held = w.held[:len(w.held)-1] }
 }
 
+// savedStates returns the saved states that are still needed. The runner frees the pages of all others.
 func (w *worker) savedStates() []fsm.SavedState {
 	states := append([]*runner.State{w.base, w.beforeCall, w.pinned}, w.held...)
 	for _, e := range w.corpus {
@@ -297,7 +307,7 @@ func (w *worker) savedStates() []fsm.SavedState {
 	for m := range w.walker.milestones.each {
 		states = append(states, m.state)
 	}
-	states = w.leads.appendStates(states)
+	states = w.resumePoints.appendStates(states)
 
 	var saved []fsm.SavedState
 	for _, s := range slices.Compact(states) {
@@ -308,16 +318,18 @@ func (w *worker) savedStates() []fsm.SavedState {
 	return saved
 }
 
-// shed discards the saved states of the longest sequences until the rest fit into MaxSavedPages.
-func (w *worker) shed() error {
+// evictStates discards the saved states of the longest sequences until the rest fit into MaxSavedPages.
+func (w *worker) evictStates() error {
 	w.pinned = nil
-	w.leads.discard()
+	w.resumePoints.discard()
 	if err := w.goTo(nil, w.base); err != nil {
 		return err
 	}
-	saved := slices.DeleteFunc(slices.Clone(w.corpus), func(e *entry) bool { return e.after == nil })
-	slices.SortStableFunc(saved, func(a, b *entry) int { return a.trace.Size() - b.trace.Size() })
-	for w.Collect(); w.Pages > w.firstPages+runner.MaxSavedPages && len(saved) > 0; w.Collect() {
+
+	// States share pages, so only a collection shows how much an eviction has freed.
+	saved := slices.DeleteFunc(slices.Clone(w.corpus), func(e *corpusEntry) bool { return e.after == nil })
+	slices.SortStableFunc(saved, func(a, b *corpusEntry) int { return a.trace.Size() - b.trace.Size() })
+	for w.Collect(); w.Pages > w.basePages+runner.MaxSavedPages && len(saved) > 0; w.Collect() {
 		keep := len(saved) * 3 / 4
 		for _, e := range saved[keep:] {
 			e.after, e.beforeCall = nil, nil
@@ -325,16 +337,16 @@ func (w *worker) shed() error {
 		w.walker.milestones.discard(saved[keep].trace.Size())
 		saved = saved[:keep]
 	}
-	if w.Pages > w.firstPages+runner.MaxSavedPages {
+	if w.Pages > w.basePages+runner.MaxSavedPages {
 		w.walker.milestones.discard(0)
 		w.Collect()
 	}
 	return nil
 }
 
-// opening runs a worker's first sequence: it checks the initial state, drains all pending calls and timers, and
+// runOpening runs a worker's first sequence: it checks the initial state, drains all pending calls and timers, and
 // upgrades each canister once.
-func (w *worker) opening() error {
+func (w *worker) runOpening() error {
 	if err := w.Begin(); err != nil {
 		return err
 	}
