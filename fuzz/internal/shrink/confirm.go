@@ -11,7 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// Warning shrinks the example of a warning with little effort, and describes it.
+// Warning shrinks the counterexample of a warning with a small budget, and returns its description. It replaces the
+// callbacks of r, like Minimize.
 func Warning(ctx context.Context, r *runner.Runner, f *runner.Counterexample) (_ *runner.Failure, err error) {
 	if f.Fuel >= heavyFuel {
 		return r.Describe(f), nil
@@ -30,13 +31,15 @@ func Warning(ctx context.Context, r *runner.Runner, f *runner.Counterexample) (_
 		// Endless calls need the larger budget: each replay makes MaxDrain deliveries.
 		work = violationWork
 	}
+
 	if f, _, err = Minimize(r, f, work, func() bool { return ctx.Err() != nil }); err != nil {
 		return nil, err
 	}
 	return describeWarning(r, f)
 }
 
-// describeWarning describes a warning. A Go program's panic gets a story if that costs little.
+// describeWarning returns the description of a warning. A Go program's panic also gets its story, if the sequence is
+// short enough for that to be cheap.
 func describeWarning(r *runner.Runner, f *runner.Counterexample) (v *runner.Failure, err error) {
 	v = r.Describe(f)
 	if f.Problem == sequence.ProblemTrap && f.Trace.Size() <= longSequence {
@@ -61,6 +64,7 @@ type Confirmation struct {
 // shrinking, but still confirms.
 func Violation(ctx context.Context, r *runner.Runner, f *runner.Counterexample,
 	c Confirmation) (v *runner.Failure, err error) {
+	// The guess is used only if each execution is too slow for trial and error.
 	small := guessShorter(f)
 	complete, note := false, ""
 	if f.Fuel < heavyFuel {

@@ -11,27 +11,29 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// counted is the relink.Sequence of a shrinker's steps.
-type counted struct{ *shrinker }
+// relinkAdapter presents a shrinker's steps as a relink.Sequence. Package relink removes steps that only advance a
+// counter, such as the next ID, and edits the IDs in later arguments to match.
+type relinkAdapter struct{ *shrinker }
 
-func (s counted) Steps() []relink.Step {
+// Steps implements relink.Sequence. A prescribed argument has no literals, so relink cannot change it.
+func (s relinkAdapter) Steps() []relink.Step {
 	steps := make([]relink.Step, len(s.steps))
 	for i, step := range s.steps {
-		if step.Action != sequence.Call || s.spent() {
+		if step.Action != sequence.Call || s.exhausted() {
 			continue
 		}
 		steps[i] = relink.Step{Kind: step.Canister + "." + step.Method, Calls: max(step.Times, 1),
 			Reply: s.replyTo(step.Label, s.predicate.failingCalls())}
-		if !s.fixed(&step) {
+		if !s.isPrescribed(&step) {
 			steps[i].Literals = s.literalsIn(value.InCandid(step.Arg), step.References)
 		}
 	}
 	return steps
 }
 
-// literalsIn returns one for each part of a message. It is zero unless the part is a scalar without a reference, which
-// the runner would resolve.
-func (s counted) literalsIn(message []byte, references []value.Reference) []relink.Literal {
+// literalsIn returns a literal for each part of a Candid message (see candid.Parts), at the part's index. The literal
+// is zero if the part is not a scalar, or if it has a reference: the runner already takes such a value from its reply.
+func (s relinkAdapter) literalsIn(message []byte, references []value.Reference) []relink.Literal {
 	parts := s.messages.Decode(message).Parts
 	all := make([]relink.Literal, len(parts))
 	for i := range parts {
@@ -43,7 +45,9 @@ func (s counted) literalsIn(message []byte, references []value.Reference) []reli
 	return all
 }
 
-func (s counted) replyTo(label int, calls *value.Call) relink.Reply {
+// replyTo returns the scalars in the reply to the step with the given label. calls lists the successful calls of a run,
+// so the result is empty if the step failed.
+func (s relinkAdapter) replyTo(label int, calls *value.Call) relink.Reply {
 	reply := relink.Reply{}
 	for c := calls; c != nil; c = c.Older {
 		if c.Label == label {
@@ -55,28 +59,32 @@ func (s counted) replyTo(label int, calls *value.Call) relink.Reply {
 	return reply
 }
 
-func (s counted) Try(r relink.Removal, edit relink.Edit) bool {
+// Try implements relink.Sequence.
+func (s relinkAdapter) Try(r relink.Removal, edit relink.Edit) bool {
 	steps := slices.Clone(s.steps)
 	switch r.Left {
 	case 0:
 		steps = slices.Delete(steps, r.From, r.To)
 	case 1:
-		steps[r.From].Times = 0
+		steps[r.From].Times = 0 // a single call
 	default:
 		steps[r.From].Times = r.Left
 	}
 
-	return !s.spent() && s.keep(s.predicate.failsEdited(steps, func(i int, before *value.Call) []byte {
+	// The arguments are edited during the run, since they depend on the candidate's own replies. old is the index that
+	// a step had before the removal.
+	return !s.exhausted() && s.keepIfFailed(s.predicate.failsEdited(steps, func(i int, before *value.Call) []byte {
 		replyOf := func(j int) relink.Reply { return s.replyTo(s.steps[j].Label, before) }
 		if old := i + len(s.steps) - len(steps); old >= r.To {
-			return s.changed(&steps[i], edit(old, replyOf))
+			return s.editedArg(&steps[i], edit(old, replyOf))
 		}
 		return steps[i].Arg
 	}))
 }
 
-// changed returns the argument of a step with other texts in some parts. In JSON, equal values change together.
-func (s counted) changed(step *sequence.Step, changes map[int]string) []byte {
+// editedArg returns the argument of a step in which some parts have new texts. changes is keyed by the index of the
+// part. A change that does not fit its part's type is ignored. In a JSON argument, equal values change together.
+func (s relinkAdapter) editedArg(step *sequence.Step, changes map[int]string) []byte {
 	if len(changes) == 0 {
 		return step.Arg
 	}

@@ -48,16 +48,16 @@ func TestCallsThatOnlyCountAreRemoved(t *testing.T) {
 }
 
 func TestChangedLiteralsKeepTheirTypes(t *testing.T) {
-	s := counted{newShrinker(&model{}, newTarget(t), failureOf(nil), unlimited)}
+	s := relinkAdapter{newShrinker(&model{}, newTarget(t), failureOf(nil), unlimited)}
 	get := parse(t, s.target, "user1 calls pkg.get (14)")[0]
 	for text, want := range map[string]int64{"3": 3, "300": 14, "id-3": 14} {
-		if got := integers(sequence.Step{Arg: s.changed(&get, map[int]string{0: text})})[0]; got != want {
+		if got := integers(sequence.Step{Arg: s.editedArg(&get, map[int]string{0: text})})[0]; got != want {
 			t.Errorf("%q gives %d, want %d", text, got, want)
 		}
 	}
 
 	get.Arg = []byte(`[14, "a"]`)
-	if got := string(s.changed(&get, map[int]string{1: "3"})); got != `[3, "a"]` {
+	if got := string(s.editedArg(&get, map[int]string{1: "3"})); got != `[3, "a"]` {
 		t.Errorf("got %s in JSON", got)
 	}
 }

@@ -17,11 +17,11 @@ func (s *shrinker) isJSON(step *sequence.Step) bool {
 	return step.Action == sequence.Call && a != nil && a.IsGoPackage() && codec.IsJSON(step.Arg)
 }
 
-// simplifyJSON removes items from the argument of step i. It then makes its strings and integers smaller, first in all
-// calls and then in that one.
+// simplifyJSON shrinks the JSON argument of step i. It removes members and elements, and then makes each string and
+// integer smaller: first in all calls, since steps often depend on equal values, and then only in this call.
 func (s *shrinker) simplifyJSON(i int) {
 	s.removeJSONItems(i)
-	if i >= len(s.steps) {
+	if i >= len(s.steps) { // the sequence now fails before this step
 		return
 	}
 
@@ -30,21 +30,22 @@ func (s *shrinker) simplifyJSON(i int) {
 	tried := map[value.Scalar]bool{}
 	for n := range parts {
 		now, ok := value.ScalarOf(values, parts, n)
-		if !ok || tried[now] || s.spent() {
+		if !ok || tried[now] || s.exhausted() {
 			continue
 		}
 		tried[now] = true
 
-		now = s.simplifyScalar(now, s.isNameable)
+		now = s.simplifyScalar(now, s.isEditableGoCall)
 		s.simplifyScalar(now, func(step *sequence.Step) bool { return step.Label == label })
 	}
 }
 
-// simplifyScalar replaces a value in the selected steps by the simplest that still fails, and returns that.
+// simplifyScalar replaces the value now, in the selected steps, by the simplest value with which the sequence still
+// fails. It returns that value.
 func (s *shrinker) simplifyScalar(now value.Scalar, selected func(*sequence.Step) bool) value.Scalar {
 	try := func(text string) bool {
 		candidate := value.Scalar{Text: text, IsInteger: now.IsInteger}
-		kept := s.change(func(steps []sequence.Step) {
+		kept := s.tryEdit(func(steps []sequence.Step) {
 			for i := range steps {
 				if selected(&steps[i]) {
 					steps[i].Arg = s.messages.Replace(steps[i].Arg, map[value.Scalar]value.Scalar{now: candidate})
@@ -57,9 +58,10 @@ func (s *shrinker) simplifyScalar(now value.Scalar, selected func(*sequence.Step
 		return kept
 	}
 
+	// A string becomes a letter if possible. A reader would take "" for the cause of the failure.
 	if n, _ := new(big.Int).SetString(now.Text, 10); now.IsInteger {
 		simplifyInteger(n, func(n *big.Int) bool { return try(n.String()) })
-	} else if !isLetter(now.Text) && !slices.ContainsFunc([]string{"a", "b", "c"}, try) { // "" would look like a cause
+	} else if !isLetter(now.Text) && !slices.ContainsFunc([]string{"a", "b", "c"}, try) {
 		simplifyBytes([]byte(now.Text), func(b []byte) bool { return utf8.Valid(b) && try(string(b)) })
 	}
 	return now

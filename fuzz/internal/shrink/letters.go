@@ -9,11 +9,11 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// nameTexts replaces the texts in calls of Go programs by letters, where the failure allows it. The smallest text is "",
-// but a reader would take that for the cause.
-func (s *shrinker) nameTexts() {
-	for i := 0; i < len(s.steps) && !s.spent(); i++ {
-		for n := 0; i < len(s.steps) && s.isNameable(&s.steps[i]) && !s.spent(); n++ {
+// replaceTextsByLetters replaces the strings in calls of Go programs by "a", "b" and so on, where the sequence still
+// fails. The other passes shrink a string to "", which a reader would take for the cause of the failure.
+func (s *shrinker) replaceTextsByLetters() {
+	for i := 0; i < len(s.steps) && !s.exhausted(); i++ {
+		for n := 0; i < len(s.steps) && s.isEditableGoCall(&s.steps[i]) && !s.exhausted(); n++ {
 			texts := textsOf(s.steps[i].Arg)
 			if n >= len(texts) {
 				break
@@ -23,28 +23,33 @@ func (s *shrinker) nameTexts() {
 				return
 			}
 			if old := texts[n]; len(old) != 1 || old[0] < 'a' || old[0] > 'z' {
-				// Texts at other positions may be equal only because both were shrunk, such as a lock and its owner.
-				_ = s.rename(old, letter, n) || s.rename(old, letter, anyPosition) || len(old) == 0 && s.shiftLetters()
+				// Strings at other positions may be equal only because both were shrunk, such as a lock and its owner.
+				// So first replace the string only at this position, and then everywhere.
+				_ = s.replaceText(old, letter, n) || s.replaceText(old, letter, anyPosition) ||
+					(len(old) == 0 && s.shiftLetters())
 			}
 		}
 	}
 }
 
-func (s *shrinker) isNameable(step *sequence.Step) bool {
-	if step.Action != sequence.Call || s.fixed(step) {
+// isEditableGoCall reports whether a step calls a Go program with an argument that the user has not prescribed.
+func (s *shrinker) isEditableGoCall(step *sequence.Step) bool {
+	if step.Action != sequence.Call || s.isPrescribed(step) {
 		return false
 	}
 	app := s.target.App(step.Canister)
 	return app != nil && app.IsGoPackage()
 }
 
+// anyPosition makes replaceText replace a string at every position.
 const anyPosition = -1
 
-// rename tries to replace a text in all calls. position selects the first, second or a later text of each argument.
-func (s *shrinker) rename(old []byte, letter byte, position int) bool {
-	return s.change(func(steps []sequence.Step) {
+// replaceText tries to replace the string old by a letter in all calls, and reports whether the sequence still fails.
+// position restricts that to the nth string of each argument, counting from 0.
+func (s *shrinker) replaceText(old []byte, letter byte, position int) bool {
+	return s.tryEdit(func(steps []sequence.Step) {
 		for i := range steps {
-			if !s.isNameable(&steps[i]) {
+			if !s.isEditableGoCall(&steps[i]) {
 				continue
 			}
 			n := -1
@@ -62,12 +67,12 @@ func (s *shrinker) rename(old []byte, letter byte, position int) bool {
 	})
 }
 
-// shiftLetters tries to replace "" by "a", and each letter by the next. This keeps the order of the texts, for a failure
-// that needs "" only as the smallest one.
+// shiftLetters tries to replace "" by "a", and each letter by the next. This keeps the order of the strings, for a
+// failure that needs "" only as the smallest one.
 func (s *shrinker) shiftLetters() bool {
-	return s.change(func(steps []sequence.Step) {
+	return s.tryEdit(func(steps []sequence.Step) {
 		for i := range steps {
-			if s.isNameable(&steps[i]) {
+			if s.isEditableGoCall(&steps[i]) {
 				steps[i].Arg = value.Rewrite(steps[i].Arg, nextLetter)
 			}
 		}

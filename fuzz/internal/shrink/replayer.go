@@ -9,32 +9,38 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// replayer is the predicate that applies candidates to a runner. The same bug is a failure with the same runner.Key.
+// replayer is the predicate of real shrinking: it applies each candidate to a runner. A candidate has the same bug if
+// it fails with the same runner.Key.
 type replayer struct {
 	r *runner.Runner
-	// failing has the steps of the latest failure, and calls its successful calls.
-	failing []sequence.Step
-	calls   *value.Call
-	// marks holds states saved along failing, keyed by the number of steps applied, so that a candidate with the same
-	// prefix can resume from one. trial holds the same for the candidate being tried.
-	marks, trial map[int]*runner.State
-	mostPages    uint64 // no more states are saved once the machine has this many pages
+	// failingSteps are the steps of the latest candidate that failed.
+	failingSteps []sequence.Step
+	// calls lists the successful calls of that candidate.
+	calls *value.Call
+	// failingStates has states that were saved along failingSteps, keyed by the number of steps applied. A candidate
+	// with the same prefix resumes from one of them.
+	failingStates map[int]*runner.State
+	// candidateStates is like failingStates for the candidate that is running.
+	candidateStates map[int]*runner.State
+	// maxPages is the machine's number of pages from which no further state is saved.
+	maxPages uint64
 }
 
-// shrinkerOn returns a shrinker of f that takes over r. A failure of the host leaves the shrinker spent.
-func shrinkerOn(r *runner.Runner, f *runner.Counterexample, b budget) *shrinker {
+// newReplayShrinker returns a shrinker of f that runs its candidates on r, whose callbacks it replaces. If the host
+// fails during this setup, the shrinker begins exhausted.
+func newReplayShrinker(r *runner.Runner, f *runner.Counterexample, b budget) *shrinker {
 	p := &replayer{r: r}
 	s := newShrinker(p, r.Target, f, b)
 	r.Focus(f.Key)
 	r.Kept = p.savedStates
-	r.Ended = s.spent
+	r.Ended = s.exhausted
 
 	// Free the pages of the search's saved states, to make room for the replayer's.
 	s.err = r.Restore(&r.First)
 	if s.err == nil {
 		r.Collect()
 	}
-	p.mostPages = r.Pages + runner.MaxSavedPages
+	p.maxPages = r.Pages + runner.MaxSavedPages
 	return s
 }
 
@@ -50,9 +56,9 @@ func (p *replayer) fails(candidate []sequence.Step) (*runner.Counterexample, err
 func (p *replayer) failsEdited(candidate []sequence.Step, edit editor) (*runner.Counterexample, error) {
 	err := p.apply(candidate, edit)
 	if f, failed := errors.AsType[*runner.Counterexample](err); failed {
-		p.failing = f.Trace.Steps()
+		p.failingSteps = f.Trace.Steps()
 		p.calls = p.r.Calls
-		p.marks = p.trial
+		p.failingStates = p.candidateStates
 		return f, nil
 	}
 	if err == runner.ErrCutShort {
@@ -68,24 +74,25 @@ func (p *replayer) failsExpanded(candidate []sequence.Step) (*runner.Counterexam
 
 	// The next candidate has either the parts as steps of their own, or the compound steps again. Both must run anew.
 	if f != nil {
-		p.marks = nil
+		p.failingStates = nil
 	}
 	return f, err
 }
 
-// apply runs a candidate up to its first error, and saves states along it in p.trial. edit may be nil.
+// apply runs a candidate up to its first error, and saves states in p.candidateStates. edit may be nil.
 func (p *replayer) apply(candidate []sequence.Step, edit editor) error {
-	// Resume from the last mark in the prefix that the candidate shares with the latest failure. An expansion must run
-	// every step to record its parts.
+	// Resume from the last state in the prefix that the candidate shares with the latest failure. An expansion must
+	// run every step to record its parts.
 	r, from := p.r, 0
-	p.trial = map[int]*runner.State{0: &r.First}
-	for i := 0; i < min(len(candidate), len(p.failing)) && candidate[i].Equal(&p.failing[i]) && !r.Expand; i++ {
-		if mark := p.marks[i+1]; mark != nil {
+	p.candidateStates = map[int]*runner.State{0: &r.First}
+	for i := 0; i < min(len(candidate), len(p.failingSteps)) && candidate[i].Equal(&p.failingSteps[i]) &&
+		!r.Expand; i++ {
+		if mark := p.failingStates[i+1]; mark != nil {
 			from = i + 1
-			p.trial[from] = mark
+			p.candidateStates[from] = mark
 		}
 	}
-	err := r.Restore(p.trial[from])
+	err := r.Restore(p.candidateStates[from])
 
 	// Reserve the candidate's labels, so that the parts of an expanded step get new ones.
 	for _, next := range candidate {
@@ -93,6 +100,7 @@ func (p *replayer) apply(candidate []sequence.Step, edit editor) error {
 	}
 	r.AllowFullFuel()
 
+	// Save about 32 states, evenly spaced.
 	every := len(candidate)/32 + 1
 	for i, next := range candidate[from:] {
 		if err != nil {
@@ -103,15 +111,16 @@ func (p *replayer) apply(candidate []sequence.Step, edit editor) error {
 		}
 		if err = r.Apply(next); err == runner.ErrSkipped {
 			err = nil
-		} else if err == nil && r.Trace.Len()%every == 0 && r.Pages < p.mostPages {
-			p.trial[r.Trace.Len()] = new(r.Save())
+		} else if err == nil && r.Trace.Len()%every == 0 && r.Pages < p.maxPages {
+			p.candidateStates[r.Trace.Len()] = new(r.Save())
 		}
 	}
 	return err
 }
 
+// savedStates returns the states whose pages the runner must not free.
 func (p *replayer) savedStates() (saved []fsm.SavedState) {
-	for _, marks := range []map[int]*runner.State{p.marks, p.trial} {
+	for _, marks := range []map[int]*runner.State{p.failingStates, p.candidateStates} {
 		for _, mark := range marks {
 			saved = append(saved, mark.Machine)
 		}

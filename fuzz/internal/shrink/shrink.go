@@ -29,6 +29,7 @@ func guessShorter(f *runner.Counterexample) *runner.Counterexample {
 	if len(steps) < 2 {
 		return f
 	}
+
 	keep := 0
 	if f.Problem == sequence.ProblemUpgrade {
 		keep = len(steps) - 1
@@ -41,6 +42,7 @@ func guessShorter(f *runner.Counterexample) *runner.Counterexample {
 	if keep == len(steps)-1 {
 		return f
 	}
+
 	guess.Trace = nil
 	for _, s := range append(steps[:keep], steps[len(steps)-1]) {
 		guess.Trace = guess.Trace.Then(s)
@@ -55,8 +57,8 @@ type predicate interface {
 	fails(candidate []sequence.Step) (*runner.Counterexample, error)
 	// failsExpanded is like fails, but the trace has the parts of each compound step, such as a repeated call.
 	failsExpanded(candidate []sequence.Step) (*runner.Counterexample, error)
-	// failsEdited is like fails, but takes the arguments from edit. That must keep those of a prefix that the candidate
-	// shares with the latest failure.
+	// failsEdited is like fails, but takes each step's argument from edit. edit must not change the prefix that the
+	// candidate shares with the latest failure, since that prefix may not run again.
 	failsEdited(candidate []sequence.Step, edit editor) (*runner.Counterexample, error)
 	// failingCalls returns the successful calls in the latest failure. Only a Go package has any.
 	failingCalls() *value.Call
@@ -71,8 +73,9 @@ type editor func(i int, calls *value.Call) []byte
 
 // budget limits the effort of a shrinker.
 type budget struct {
+	// work is the most effort, in units of fuel.
 	work uint64
-	// stop is asked before each candidate whether to end early.
+	// stop is called before each candidate, and reports whether to end early.
 	stop func() bool
 }
 
@@ -80,21 +83,26 @@ type budget struct {
 type shrinker struct {
 	predicate predicate
 	// target describes the application's methods and users. It needs no engine.
-	target   *runner.Target
+	target *runner.Target
+	// messages caches decoded Candid messages.
 	messages value.Cache
 
-	// best is the simplest failure so far, and steps are its steps.
-	best  *runner.Counterexample
+	// best is the simplest failure so far.
+	best *runner.Counterexample
+	// steps are the steps of best. A candidate may fail before its last step, so any successful try can shorten the
+	// slice: passes must check their indexes again.
 	steps []sequence.Step
 
 	budget budget
-	until  uint64 // the predicate's work beyond which no candidate is tried
-	err    error  // a failure of the host
+	// workLimit is the value of predicate.work beyond which no candidate is tried.
+	workLimit uint64
+	// err is a failure of the host, which ends the shrinking.
+	err error
 }
 
 func newShrinker(p predicate, t *runner.Target, f *runner.Counterexample, b budget) *shrinker {
 	return &shrinker{predicate: p, target: t, messages: value.Cache{}, best: f, steps: f.Trace.Steps(),
-		budget: b, until: p.work() + b.work}
+		budget: b, workLimit: p.work() + b.work}
 }
 
 // Minimize returns a simpler failure with the key of f, and whether shrinking was completed. work limits its effort, in
@@ -102,14 +110,15 @@ func newShrinker(p predicate, t *runner.Target, f *runner.Counterexample, b budg
 // for a search afterwards.
 func Minimize(r *runner.Runner, f *runner.Counterexample, work uint64,
 	stop func() bool) (_ *runner.Counterexample, complete bool, err error) {
-	return shrinkerOn(r, f, budget{work: work, stop: stop}).minimize()
+	return newReplayShrinker(r, f, budget{work: work, stop: stop}).minimize()
 }
 
 // minimize applies all passes. Its results are those of Minimize.
 func (s *shrinker) minimize() (_ *runner.Counterexample, complete bool, err error) {
 	s.dropTranslations(func(int) bool { return true })
 
-	// The passes simplify given entries too, so only now it shows whether the failure needs a generated one.
+	// A raft.FSM's entries are given, by a test or the user, or else generated. Find out now whether the failure needs
+	// a generated entry: the passes change given entries too, after which the two look alike.
 	given := slices.DeleteFunc(slices.Clone(s.steps), s.target.IsGenerated)
 	ofGiven := len(given) == len(s.steps) || len(given) > 0 && s.try(given)
 
@@ -117,38 +126,41 @@ func (s *shrinker) minimize() (_ *runner.Counterexample, complete bool, err erro
 	if n := len(s.steps); n > 2 {
 		s.try(s.steps[n-1:])
 	}
-	for rounds, before := 0, (*runner.Counterexample)(nil); s.best != before && !s.spent() && rounds < 8; rounds++ {
+	for rounds, before := 0, (*runner.Counterexample)(nil); s.best != before && !s.exhausted() && rounds < 8; rounds++ {
 		before = s.best
-		s.shortcuts()
-		s.remove()
-		s.expand()
+		s.tryLargeReductions()
+		s.removeSteps()
+		s.expandCompoundSteps()
 		s.simplifySteps()
 		s.settleTranslations()
 		s.simplifyValues()
-		relink.Shrink(counted{s})
+		relink.Shrink(relinkAdapter{s})
 	}
-	complete = !s.spent()
+	complete = !s.exhausted()
 
-	// Merging and naming get work of their own: they matter most for a long sequence, which has used up the rest.
-	s.until += s.budget.work / 8
-	s.merge()
-	s.nameTexts()
+	// The last two passes only make the sequence easier to read. They get extra work, because they matter most for a
+	// long sequence, which has used up the budget.
+	s.workLimit += s.budget.work / 8
+	s.mergeRepeatedCalls()
+	s.replaceTextsByLetters()
 	s.best.OfGivenEntries = ofGiven
 	return s.best, complete, s.err
 }
 
-func (s *shrinker) spent() bool {
-	return s.err != nil || s.predicate.work() > s.until || s.budget.stop()
+// exhausted reports whether the shrinker must try no further candidate.
+func (s *shrinker) exhausted() bool {
+	return s.err != nil || s.predicate.work() > s.workLimit || s.budget.stop()
 }
 
 // try reports whether a candidate sequence fails with the same bug. If so, its steps up to the failure become the best
-// sequence. Once the shrinker's budget is spent, try returns false without running anything.
+// sequence. Once the shrinker is exhausted, try returns false without running anything.
 func (s *shrinker) try(candidate []sequence.Step) bool {
-	return !s.spent() && s.keep(s.predicate.fails(candidate))
+	return !s.exhausted() && s.keepIfFailed(s.predicate.fails(candidate))
 }
 
-// keep records an answer of the predicate, and reports whether it is a failure.
-func (s *shrinker) keep(f *runner.Counterexample, err error) bool {
+// keepIfFailed takes a result of the predicate. If that is a failure, it becomes the best one, and keepIfFailed returns
+// true.
+func (s *shrinker) keepIfFailed(f *runner.Counterexample, err error) bool {
 	s.err = err
 	if f == nil {
 		return false
@@ -158,8 +170,9 @@ func (s *shrinker) keep(f *runner.Counterexample, err error) bool {
 	return true
 }
 
-// change applies edit to a copy of the best sequence, and tries the result.
-func (s *shrinker) change(edit func(steps []sequence.Step)) bool {
+// tryEdit applies edit to a copy of the best steps, and tries the result. It returns false without a run if the edit
+// changes nothing, or makes an argument invalid.
+func (s *shrinker) tryEdit(edit func(steps []sequence.Step)) bool {
 	candidate := slices.Clone(s.steps)
 	edit(candidate)
 
@@ -172,29 +185,33 @@ func (s *shrinker) change(edit func(steps []sequence.Step)) bool {
 		s.try(candidate)
 }
 
-// isValid reports whether a step may get an argument. Like the search, the shrinker makes no value that JSON
-// lacks.
+// isValid reports whether a step may get the argument arg. Like the search, the shrinker makes no value that JSON
+// cannot express.
 func (s *shrinker) isValid(step *sequence.Step, arg []byte) bool {
 	m := s.method(step)
 	return m == nil || bytes.Equal(m.Repaired(arg), arg)
 }
 
-// longSequence is the number of steps above which the shrinker first tries large reductions (see shortcuts), because
-// removing steps one by one would be too slow.
+// longSequence is the number of steps above which removing them one by one is too slow (see tryLargeReductions).
 const longSequence = 64
 
-// shortcuts tries large reductions of a long sequence: fewer repetitions, dropping all calls without effect, dropping
-// all steps of a kind, and replacing all calls of a kind by one repeated call.
-func (s *shrinker) shortcuts() {
+// tryLargeReductions tries changes that remove most of a long sequence in a few runs.
+func (s *shrinker) tryLargeReductions() {
+	// Repeat calls less often.
 	for i := 0; i < len(s.steps); i++ {
 		for n := longSequence; i < len(s.steps) && n < s.steps[i].Times/2; n *= 4 {
-			s.change(func(steps []sequence.Step) { steps[i].Times = n })
+			s.tryEdit(func(steps []sequence.Step) { steps[i].Times = n })
 		}
 	}
+
+	// Drop all steps without effect, except for the last step, which fails.
 	if n := len(s.steps); n > longSequence {
 		effective := slices.DeleteFunc(slices.Clone(s.steps[:n-1]), func(st sequence.Step) bool { return st.Inert })
 		s.try(append(effective, s.steps[n-1]))
 	}
+
+	// For each kind of step, drop all steps of that kind. The failure may only need many such calls, so otherwise
+	// replace them by one repeated call: first with only the last step, and then among the other steps.
 	var seen []sequence.Step
 	for i := 0; i < len(s.steps) && len(s.steps) > longSequence; i++ {
 		model := s.steps[i]
@@ -205,20 +222,21 @@ func (s *shrinker) shortcuts() {
 			continue
 		}
 		seen = append(seen, model)
+
 		last, others := s.steps[len(s.steps)-1], slices.DeleteFunc(slices.Clone(s.steps), alike)
 		model.Times, last.Label = len(s.steps)-len(others), s.predicate.lastLabel()+1
 		if s.try(others) || model.Action == sequence.Call && model.Times > 8 &&
 			(s.try([]sequence.Step{model, last}) || s.try(append(slices.Insert(others, i, model), last))) {
-			i = -1
+			i = -1 // the indexes have changed
 		}
 	}
 }
 
-// remove deletes ranges of steps, from halves down to single steps. In a short sequence it deletes pairs too.
-func (s *shrinker) remove() {
+// removeSteps deletes ranges of steps, from halves down to single steps. In a short sequence it deletes pairs too.
+func (s *shrinker) removeSteps() {
 	length := func() int { return len(s.steps) }
 	for from, to := range ddmin.Ranges(max(length()/2, 1), length) {
-		if s.spent() {
+		if s.exhausted() {
 			break
 		}
 		s.try(slices.Concat(s.steps[:from], s.steps[to:]))
@@ -231,16 +249,17 @@ func (s *shrinker) remove() {
 	}
 }
 
-// expand replaces the compound steps of a short sequence by the simple steps that they consist of, so that those can be
-// removed one by one. It keeps the compound steps if the result would be too long.
-func (s *shrinker) expand() {
+// expandCompoundSteps replaces each compound step of a short sequence, such as a repeated call, by the simple steps
+// that it consists of, so that those can be removed one by one. It keeps the compound steps if the result is too long,
+// or no different.
+func (s *shrinker) expandCompoundSteps() {
 	const most = 40
 	before, steps := s.best, s.steps
 	if len(steps) > most || slices.ContainsFunc(steps, func(st sequence.Step) bool { return st.Times > most/4 }) {
 		return
 	}
 
-	expanded := !s.spent() && s.keep(s.predicate.failsExpanded(steps))
+	expanded := !s.exhausted() && s.keepIfFailed(s.predicate.failsExpanded(steps))
 	switch {
 	case !expanded:
 	case len(s.steps) > most || len(s.steps) == len(steps) && steps[len(steps)-1].Equal(&s.steps[len(steps)-1]):
@@ -248,6 +267,6 @@ func (s *shrinker) expand() {
 	default:
 		// Replay once more, to drop a compound step that now comes after the failure.
 		s.try(s.steps)
-		s.remove()
+		s.removeSteps()
 	}
 }

@@ -11,12 +11,15 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// simplifySteps removes faults, lowers counts and times, and uses fewer callers.
+// simplifySteps simplifies everything in a step but its argument: it removes injected faults, lowers repetitions and
+// waits, and uses fewer callers.
 func (s *shrinker) simplifySteps() {
 	for i := 0; i < len(s.steps); i++ {
 		edit := func(do func(*sequence.Step)) bool {
-			return i < len(s.steps) && s.change(func(steps []sequence.Step) { do(&steps[i]) })
+			return i < len(s.steps) && s.tryEdit(func(steps []sequence.Step) { do(&steps[i]) })
 		}
+
+		// Remove the injected trap and full queue, or else let the queue be full from the first call.
 		edit(func(st *sequence.Step) { st.Trap = false })
 		edit(func(st *sequence.Step) { st.Full = 0 })
 		edit(func(st *sequence.Step) { st.Full = min(st.Full, 1) })
@@ -24,14 +27,16 @@ func (s *shrinker) simplifySteps() {
 		if i >= len(s.steps) {
 			break
 		}
+
 		switch st := s.steps[i]; {
 		case st.Times > 0 && !edit(func(st *sequence.Step) { st.Times = 0 }):
 			bisect(int64(st.Times), func(n int64) bool {
 				return n > 0 && edit(func(st *sequence.Step) { st.Times = int(n) })
 			})
 		case st.Action == sequence.Wait && i > 0 && s.steps[i-1].Action == sequence.Wait && s.joinWaits(i):
-			i -= 2
+			i -= 2 // continue with the joined wait
 		case st.Action == sequence.Wait:
+			// Take the shortest of the usual waits that still fails.
 			for _, wait := range value.Waits {
 				if int64(wait) >= st.Number || edit(func(st *sequence.Step) { st.Number = int64(wait) }) {
 					break
@@ -39,7 +44,7 @@ func (s *shrinker) simplifySteps() {
 			}
 		case st.Action == sequence.Drop:
 			edit(func(st *sequence.Step) { st.Action = sequence.Reject })
-		case st.Number != 0:
+		case st.Number != 0: // the random seed of a call to the management canister
 			edit(func(st *sequence.Step) { st.Number = 0 })
 		}
 	}
@@ -73,12 +78,12 @@ func (s *shrinker) simplifyCallers() {
 		for _, to := range users[:min(i, 3)] {
 			old := value.EncodePrincipal(from.Principal)
 			replacement := value.EncodePrincipal(to.Principal)
-			if s.change(func(steps []sequence.Step) {
+			if s.tryEdit(func(steps []sequence.Step) {
 				for j := range steps {
 					if bytes.Equal(steps[j].Caller, from.Principal) {
 						steps[j].Caller = to.Principal
 					}
-					if !s.fixed(&steps[j]) {
+					if !s.isPrescribed(&steps[j]) {
 						steps[j].Arg = replaceParts(steps[j].Arg, value.Principal, old, replacement)
 					}
 				}
@@ -87,15 +92,17 @@ func (s *shrinker) simplifyCallers() {
 			}
 		}
 	}
+
+	// Then try the first user for each call by itself, which takes a run for each.
 	for i := 0; i < len(s.steps) && len(s.steps) <= longSequence; i++ {
 		if s.steps[i].Action == sequence.Call {
-			s.change(func(steps []sequence.Step) { steps[i].Caller = users[0].Principal })
+			s.tryEdit(func(steps []sequence.Step) { steps[i].Caller = users[0].Principal })
 		}
 	}
 }
 
-// merge tries to replace each run of more than three equal calls by one repeated call.
-func (s *shrinker) merge() {
+// mergeRepeatedCalls tries to replace each run of more than three equal calls by one repeated call.
+func (s *shrinker) mergeRepeatedCalls() {
 	var merged []sequence.Step
 	for i := 0; i < len(s.steps); {
 		run, end, times := s.steps[i], i, 0
@@ -103,7 +110,7 @@ func (s *shrinker) merge() {
 			times += max(s.steps[end].Times, 1)
 		}
 
-		// A later step could no longer tell the replies apart.
+		// Calls stay separate if a later step refers to one of their replies, which it could no longer tell apart.
 		referred := func(st sequence.Step) bool { return sequence.IsReferred(s.steps[end:], st.Label) }
 		if end > i+1 && times > 3 && !slices.ContainsFunc(s.steps[i:end], referred) {
 			run.Times, i = times, end-1
@@ -130,6 +137,8 @@ func (s *shrinker) simplifyEnvironment(i int, edit func(func(*sequence.Step)) bo
 			return edit(func(st *sequence.Step) { st.Cycles = n.Uint64() })
 		})
 	}
+
+	// The rest is only for a call to a canister that was created during the sequence. Try its predecessors.
 	if old.Action != sequence.Call || s.target.App(old.Canister) != nil {
 		return
 	}
@@ -140,7 +149,8 @@ func (s *shrinker) simplifyEnvironment(i int, edit func(func(*sequence.Step)) bo
 			return
 		}
 	}
-	// Without a step that created an earlier canister, this one has a lower number.
+
+	// Remove an earlier call, in case that created a canister. The called canister then has the next lower ID.
 	for j := min(i, longSequence) - 1; j >= 0 && id > 0 && i < len(s.steps); j-- {
 		shorter := slices.Concat(s.steps[:j], s.steps[j+1:])
 		shorter[i-1].Canister = canister.PrincipalText(canister.Principal(id - 1))

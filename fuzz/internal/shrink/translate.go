@@ -10,11 +10,14 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
 )
 
-// dropTranslations tries the calls without their translations, where a JSON client can send the same values. Candid
-// shrinks further, and its calls are shown as Go would write them.
+// This file makes counterexamples that a JSON client can send. A step's argument is in Candid, and its translation, if
+// it has one, is the JSON that is sent instead. A value is in doubt if a JSON client may be unable to send it.
+
+// dropTranslations tries to send the selected calls in Candid, without their translations, unless a value is in doubt.
+// A Candid argument shrinks further, and is shown as Go would write it.
 func (s *shrinker) dropTranslations(selected func(i int) bool) {
 	w := clientjson.NewSmallWriter(1)
-	s.change(func(steps []sequence.Step) {
+	s.tryEdit(func(steps []sequence.Step) {
 		for i := range steps {
 			if steps[i].Translation == nil || !selected(i) {
 				continue
@@ -26,15 +29,16 @@ func (s *shrinker) dropTranslations(selected func(i int) bool) {
 	})
 }
 
-// settleTranslations leaves each call either in Candid or in JSON, so that its argument can be simplified.
+// settleTranslations leaves each translated call with a single argument, which the other passes can simplify: the
+// Candid argument if the sequence still fails with it, and otherwise the JSON.
 func (s *shrinker) settleTranslations() {
-	for i := 0; i < len(s.steps) && !s.spent(); i++ {
+	for i := 0; i < len(s.steps) && !s.exhausted(); i++ {
 		if s.steps[i].Translated() != nil {
 			s.dropTranslations(func(j int) bool { return j == i })
 		}
 	}
 
-	s.change(func(steps []sequence.Step) {
+	s.tryEdit(func(steps []sequence.Step) {
 		for i, sent := range s.target.Encoded(steps) {
 			if steps[i].Translated() != nil {
 				steps[i] = sent
@@ -42,10 +46,6 @@ func (s *shrinker) settleTranslations() {
 		}
 	})
 }
-
-// A violation may need a value for which no JSON is known: one that only an unmarshaler can make, or a NaN in a saved
-// sequence. It is still one. But a user whose clients send JSON would dismiss it, so one in JSON is better. The search
-// decides afterwards about a value that an unmarshaler refuses.
 
 // JSONSources help to find a counterexample in JSON. Both may be nil.
 type JSONSources struct {
@@ -55,8 +55,13 @@ type JSONSources struct {
 	Search func(small *runner.Counterexample) (*runner.Counterexample, error)
 }
 
-// PreferJSON returns a failure with the key of f, which is shrunk, whose values a client of /v2/json can send. That is f
-// itself if it has no others. If it finds none, it returns f, and a note that says so.
+// PreferJSON returns a failure with the key of f whose values a client of /v2/json can send. f must be shrunk, and is
+// itself the result if none of its values is in doubt. If no such failure is found, PreferJSON returns f, and a note
+// that says so.
+//
+// A violation may need a value for which no JSON is known, such as a NaN in a saved sequence, or a value that only an
+// unmarshaler can make. It is still a violation, but a user whose clients send JSON would dismiss it. The search
+// decides afterwards about a value that an unmarshaler refuses.
 func PreferJSON(ctx context.Context, r *runner.Runner, f *runner.Counterexample,
 	from JSONSources) (_ *runner.Counterexample, note string, err error) {
 	w := cmp.Or(from.Writer, clientjson.NewSmallWriter(1))
@@ -69,6 +74,7 @@ func PreferJSON(ctx context.Context, r *runner.Runner, f *runner.Counterexample,
 		return translated, "", nil
 	}
 
+	// The failure does not survive translation. The search may find another one with the same key that does.
 	note = "No counterexample was found that a client of /v2/json can send: " + doubt +
 		". Other routes and other Rafts can pass that value."
 	if from.Search == nil {
@@ -89,12 +95,13 @@ func PreferJSON(ctx context.Context, r *runner.Runner, f *runner.Counterexample,
 	return other, "", err
 }
 
-// translate sends each call of f in JSON whose values are in doubt. If the failure then no longer occurs, it returns a
-// clause that names such a value.
+// translate tries to send in JSON each call of f that has a value in doubt. If the failure does not survive that, it
+// returns f and a clause that names the value, such as "Set gets the number NaN". Otherwise it returns the translated
+// failure, or f if the translation has changed no value.
 func translate(ctx context.Context, r *runner.Runner, f *runner.Counterexample,
 	w *clientjson.Writer) (_ *runner.Counterexample, doubt string, err error) {
 	stop := func() bool { return ctx.Err() != nil }
-	t := &translator{shrinker: shrinkerOn(r, f, budget{work: violationWork / 4, stop: stop}), writer: w}
+	t := &translator{shrinker: newReplayShrinker(r, f, budget{work: violationWork / 4, stop: stop}), writer: w}
 
 	t.translateAll()
 	for i := 0; i < len(t.steps); i++ {
@@ -107,6 +114,7 @@ func translate(ctx context.Context, r *runner.Runner, f *runner.Counterexample,
 		return f, "", t.err
 	}
 
+	// The translation has changed values, so the sequence may shrink further.
 	f, _, err = Minimize(r, t.best, violationWork/4, stop)
 	return f, "", err
 }
@@ -115,11 +123,12 @@ func translate(ctx context.Context, r *runner.Runner, f *runner.Counterexample,
 type translator struct {
 	*shrinker
 	writer *clientjson.Writer
-	// altered is set once a call has other values than before.
+	// altered is set once a translation has changed a value, and not only its encoding.
 	altered bool
 }
 
-// translation returns one for a call in Candid, or zero for any other step.
+// translation returns the JSON for the argument of a call in Candid, and zero for any other step. With vary, the JSON
+// may differ from call to call.
 func (t *translator) translation(s *sequence.Step, vary bool) clientjson.Argument {
 	m := t.method(s)
 	if m == nil || s.Translated() != nil {
@@ -133,10 +142,11 @@ func (t *translator) setJSON(s *sequence.Step, a clientjson.Argument) {
 	s.Arg = a.JSON
 }
 
-// translateAll makes one attempt for all calls. That mostly succeeds, and a long sequence could not afford one for each.
+// translateAll tries to translate all calls with a value in doubt in a single candidate. That mostly succeeds, and a
+// long sequence could not afford a run for each call.
 func (t *translator) translateAll() {
 	altered := false
-	kept := t.change(func(steps []sequence.Step) {
+	kept := t.tryEdit(func(steps []sequence.Step) {
 		for i := range steps {
 			if a := t.translation(&steps[i], false); a.Doubt != "" && a.JSON != nil {
 				t.setJSON(&steps[i], a)
@@ -147,20 +157,20 @@ func (t *translator) translateAll() {
 	t.altered = kept && altered
 }
 
-// maxTranslations limits those that are tried for one call.
+// maxTranslations limits the translations that are tried for one call.
 const maxTranslations = 100
 
 // translateStep tries translations of step i, and reports whether one keeps the failure.
 func (t *translator) translateStep(i int) bool {
 	var tried []string
-	for n := 0; n < maxTranslations && !t.spent(); n++ {
+	for n := 0; n < maxTranslations && !t.exhausted(); n++ {
 		a := t.translation(&t.steps[i], n > 0)
 		if a.JSON == nil || slices.Contains(tried, string(a.JSON)) {
 			continue
 		}
 		tried = append(tried, string(a.JSON))
 
-		if t.change(func(steps []sequence.Step) { t.setJSON(&steps[i], a) }) {
+		if t.tryEdit(func(steps []sequence.Step) { t.setJSON(&steps[i], a) }) {
 			t.altered = t.altered || a.Altered
 			return true
 		}

@@ -18,8 +18,8 @@ import (
 // simplifyValues makes arguments smaller. A value is first changed wherever it occurs, since steps often depend on
 // equal values, and then in one place.
 func (s *shrinker) simplifyValues() {
-	for i := 0; i < len(s.steps) && !s.spent(); i++ {
-		if s.steps[i].Action != sequence.Call || s.fixed(&s.steps[i]) {
+	for i := 0; i < len(s.steps) && !s.exhausted(); i++ {
+		if s.steps[i].Action != sequence.Call || s.isPrescribed(&s.steps[i]) {
 			continue
 		}
 		if s.isJSON(&s.steps[i]) {
@@ -30,8 +30,11 @@ func (s *shrinker) simplifyValues() {
 			s.simplifyRaw(i)
 			continue
 		}
+
+		// Simplify each part of the Candid argument. The parts are looked up again each time, since a change may remove
+		// some.
 		s.restoreOmitted(i)
-		for n := 0; !s.spent(); n++ {
+		for n := 0; !s.exhausted(); n++ {
 			at := location{s, s.steps[min(i, len(s.steps)-1)].Label, n}
 			if _, _, found := at.find(); !found {
 				break
@@ -42,8 +45,8 @@ func (s *shrinker) simplifyValues() {
 	}
 }
 
-// restoreOmitted tries to give the argument of step i the fields that it omits. Only then does it have a text form,
-// and a nil that stays is part of the cause.
+// restoreOmitted tries to give the argument of step i the fields that it omits. Only a complete argument has a text
+// form, and a nil that remains afterwards is part of the cause.
 func (s *shrinker) restoreOmitted(i int) {
 	call := &s.steps[i]
 	a := s.target.App(call.Canister)
@@ -51,13 +54,13 @@ func (s *shrinker) restoreOmitted(i int) {
 		return
 	}
 	if whole := calltext.RestoreOmitted(call.Arg, a.Last.ByName[call.Method].Types); whole != nil {
-		s.change(func(steps []sequence.Step) { steps[i].Arg = whole })
+		s.tryEdit(func(steps []sequence.Step) { steps[i].Arg = whole })
 	}
 }
 
-// fixed reports whether Config.Calls prescribes the arguments of a call's method, so that shrinking must not change
-// them.
-func (s *shrinker) fixed(call *sequence.Step) bool {
+// isPrescribed reports whether the user prescribes the arguments of a call's method (Config.Calls), so that shrinking
+// must not change them.
+func (s *shrinker) isPrescribed(call *sequence.Step) bool {
 	m := s.method(call)
 	return m != nil && len(m.Args) > 0
 }
@@ -75,7 +78,7 @@ func (s *shrinker) method(call *sequence.Step) *runner.Method {
 func (s *shrinker) simplifyRaw(i int) {
 	label, arg := s.steps[i].Label, s.steps[i].Arg
 	try := func(candidate []byte) bool {
-		changed := s.change(func(steps []sequence.Step) {
+		changed := s.tryEdit(func(steps []sequence.Step) {
 			if j := slices.IndexFunc(steps, func(st sequence.Step) bool { return st.Label == label }); j >= 0 {
 				steps[j].Arg = candidate
 			}
@@ -85,6 +88,7 @@ func (s *shrinker) simplifyRaw(i int) {
 		}
 		return changed
 	}
+
 	bisect(int64(len(arg)), func(n int64) bool { return try(arg[:n]) })
 	for j := min(len(arg), 32) - 1; j >= 0; j-- {
 		for _, b := range []byte{0, 1} {
@@ -117,20 +121,22 @@ func (l location) find() (index int, parts []candid.Part, found bool) {
 // If everywhere is true, all equal values in all steps are replaced too.
 func (l location) set(encoded []byte, everywhere bool) bool {
 	index, parts, found := l.find()
-	return found && l.s.change(func(steps []sequence.Step) {
+	return found && l.s.tryEdit(func(steps []sequence.Step) {
 		p, arg := parts[l.n], steps[index].Arg
 		if !everywhere {
 			steps[index].Arg = slices.Concat(arg[:p.Start], encoded, arg[p.End:])
 			return
 		}
 		for i := range steps {
-			if !l.s.fixed(&steps[i]) {
+			if !l.s.isPrescribed(&steps[i]) {
 				steps[i].Arg = replaceValues(steps[i].Arg, p.Type, arg[p.Start:p.End], encoded)
 			}
 		}
 	})
 }
 
+// simplify tries simpler values at l, according to the type there. everywhere is as in set. The fields inside a time or
+// a duration are skipped, since the whole value is simplified.
 func (l location) simplify(everywhere bool) {
 	index, parts, found := l.find()
 	if !found || value.IsInTime(parts, l.n) {
@@ -154,21 +160,25 @@ func (l location) simplify(everywhere bool) {
 		})
 	case c == value.Time:
 		value.SimplifyTime(value.DecodeTime(encoded), func(t time.Time) bool { return set(value.AppendTime(nil, t)) })
-	case everywhere:
+	case everywhere: // the remaining types are simplified only in one place
 	case p.Type.Kind == candid.Opt || p.Type.Kind == candid.Bool:
-		set([]byte{0})
+		set([]byte{0}) // nil or false
 	case p.Type.Kind == candid.Vec:
 		l.simplifyList()
 	}
 }
 
+// simplifyInteger calls try with integers that are closer to 0 than n. try reports whether the sequence still fails,
+// and then keeps the value.
 func simplifyInteger(n *big.Int, try func(*big.Int) bool) {
 	for _, small := range []int64{0, 1, 2} {
 		if n.CmpAbs(big.NewInt(small)) <= 0 && n.Sign() >= 0 || try(big.NewInt(small)) {
 			return
 		}
 	}
-	// Most large values are either needed exactly, or only have to be large.
+
+	// Most large values are either needed exactly, or only have to be large. So first find the least power of two that
+	// fails, and bisect below the result only if its predecessor fails too.
 	sign, size := big.NewInt(int64(n.Sign())), new(big.Int).Abs(n)
 	signed := func(m *big.Int) bool { return try(new(big.Int).Mul(m, sign)) }
 	bisect(int64(size.BitLen()), func(bits int64) bool {
@@ -184,6 +194,7 @@ func simplifyInteger(n *big.Int, try func(*big.Int) bool) {
 	}
 }
 
+// simplifyBytes is like simplifyInteger for a string or a blob. It tries "", "a" and "b", and then the prefixes of b.
 func simplifyBytes(b []byte, try func([]byte) bool) {
 	for _, small := range []string{"", "a", "b"} {
 		if string(b) == small || len(b) > 0 && try([]byte(small)) {
@@ -195,6 +206,7 @@ func simplifyBytes(b []byte, try func([]byte) bool) {
 
 // simplifyList tries to shorten the vector at l: it truncates it, and then removes single elements among the first 16.
 func (l location) simplifyList() {
+	// keep tries the vector with only the wanted elements. count is its length before that.
 	keep := func(wanted func(i int) bool) (count int, changed bool) {
 		index, parts, found := l.find()
 		var items []byte
@@ -208,6 +220,7 @@ func (l location) simplifyList() {
 		}
 		return count, kept < count && l.set(append(binary.AppendUvarint(nil, uint64(kept)), items...), false)
 	}
+
 	count, _ := keep(func(int) bool { return true })
 	bisect(int64(count), func(n int64) bool {
 		_, changed := keep(func(i int) bool { return i < int(n) })
