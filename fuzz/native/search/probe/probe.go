@@ -1,18 +1,19 @@
 package probe
 
-// Blocks is the number of blocks that are told apart.
+// Blocks is the number of IDs for the blocks of the user's code. In a larger program, blocks share IDs.
 const Blocks = 1 << 16
 
 var (
-	// seenIn has the last epoch in which each block has run. A call of Take ends an epoch.
+	// seenIn has, for each block, the last epoch in which it has run. So Take need not clear anything.
 	seenIn [Blocks]uint32
-	epoch  uint32 = 1
-	// hit has the first count blocks of this epoch.
+	// epoch numbers the interval between two calls of Take.
+	epoch uint32 = 1
+	// hit[:count] lists the blocks that have run in this epoch.
 	hit   [Blocks]uint16
 	count uint16
 )
 
-// Hit notes that a block runs.
+// Hit records that a block runs. The user's code is instrumented to call it in each block, which measures coverage.
 func Hit(block uint16) {
 	if seenIn[block] != epoch {
 		seenIn[block] = epoch

@@ -7,12 +7,16 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
 )
 
-// journal logs the current sequence in a mapped file, which needs no system calls. So the sequence is known even after a
-// stack overflow, an endless loop or os.Exit. The zero value logs nothing.
+// journal logs the steps of the current sequence in a memory-mapped file, so logging needs no system call. If the
+// process dies of a stack overflow, an endless loop or os.Exit, Lockstep reads the fatal sequence from that file. The
+// zero value logs nothing.
 type journal struct {
+	// memory is the mapped wire.LogFile.
 	memory []byte
-	// last and end are the offsets of the last call, and of the zero that follows it.
-	last, end int
+	// last is the offset of the last call.
+	last int
+	// end is the offset of the zero byte that follows the last call, and ends the log.
+	end int
 }
 
 func openJournal() (journal, error) {
@@ -42,6 +46,7 @@ func (j *journal) add(c *wire.Call) {
 	j.replaceLast(c)
 }
 
+// replaceLast overwrites the last call, for example to add its reply. It does nothing if the file is nearly full.
 func (j *journal) replaceLast(c *wire.Call) {
 	const mostBytes = 3 * wire.MaxMessageBytes // of a call
 	if j.last+mostBytes < len(j.memory) {

@@ -15,23 +15,29 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
 )
 
-// step is a call, or a wait if it has no method.
+// step is a step of a sequence: a call or a wait.
 type step struct {
+	// method is nil for a wait.
 	method *method
-	wait   time.Duration
-	// at is the time at which it began, in nanoseconds since 1970.
+	// wait is the duration of a wait.
+	wait time.Duration
+	// at is the time at which the step began, in nanoseconds since 1970.
 	at         int64
 	arg, reply value
-	ok         bool
-	// The rest is as in wire.Call.
-	verbatim, panicked bool
-	fixed              int
+	// ok is set if the call has succeeded.
+	ok bool
+	// verbatim is set if the step is a unit test's own, and not generated.
+	verbatim bool
+	// panicked is set if the call has panicked in its unit test.
+	panicked bool
+	// fixed, unless it is 0, says that the argument is the prescribed method.Fixed[fixed-1].
+	fixed int
 }
 
 func (c *step) isRefused() bool { return c.method != nil && !c.ok }
 
-// exported returns steps for a report.
-func exported(steps []*step) (calls []wire.Call) {
+// toWireCalls converts steps for a wire.Report.
+func toWireCalls(steps []*step) (calls []wire.Call) {
 	for _, c := range steps {
 		m := c.method
 		if m == nil {
@@ -52,26 +58,36 @@ type machine struct {
 	// functions has the methods and properties by name.
 	functions map[string]*function
 	journal   journal
-	// steps counts those of all sequences. pulse changes whenever the user's code returns, for the watchdog.
+	// steps counts the steps of all sequences.
 	steps uint64
-	pulse atomic.Uint64
-	// waiting is set during a wait, and slowWaits while those have taken most of the real time, as with a ticker.
-	waiting, slowWaits atomic.Bool
+	// progress increases after each step. The watchdog reads it to detect an endless step.
+	progress atomic.Uint64
+	// waiting is set during a wait.
+	waiting atomic.Bool
+	// slowWaits is set by the watchdog while waits have taken most of the real time, as they do if the program has a
+	// ticker. The search then generates no waits.
+	slowWaits atomic.Bool
 
-	// The rest describes the current sequence.
+	// The remaining fields describe the current sequence.
+
+	// state is the result of New.
 	state reflect.Value
-	now   int64
+	// now is the virtual time, in nanoseconds since 1970.
+	now int64
+	// trace has the steps so far.
 	trace []*step
-	// failure is what has ended it, without its sequences, or nil.
+	// failure is the failure that has ended the sequence, or nil. Its Sequences are not set yet.
 	failure *wire.Failure
 	// running names the method or property that runs. It is "" during a wait.
 	running string
-	// blocks are those that the last call has reached, and message is its argument.
-	blocks  []uint16
+	// blocks lists the blocks that the last call has run.
+	blocks []uint16
+	// message is a buffer for the encoded argument of a call.
 	message []byte
 }
 
-// maxAge keeps the clock well within that of a module's search.
+// maxAge limits the virtual time that passes in a sequence. It keeps the clock well within the range of a module's
+// search.
 const maxAge = 50 * 365 * 24 * time.Hour
 
 func newMachine(t *testing.T, p Program, r *wire.Request) *machine {
@@ -82,7 +98,8 @@ func newMachine(t *testing.T, p Program, r *wire.Request) *machine {
 	return m
 }
 
-// run calls steps with a new state, and then checks the properties at rest.
+// run runs one sequence in a new bubble of testing/synctest: it creates a state, calls steps, and then checks the
+// properties at rest.
 func (m *machine) run(steps func()) {
 	m.trace, m.failure = nil, nil
 	m.journal.reset()
@@ -103,7 +120,8 @@ func (m *machine) run(steps func()) {
 	})
 }
 
-// install makes the state in which sequences begin. If that fails, there is nothing to search, so the process ends.
+// install calls New and plays the workload, which gives the state in which sequences begin. If New fails, there is
+// nothing to search, so the process ends.
 func (m *machine) install() {
 	time.Sleep(time.Until(time.Unix(0, m.Start)))
 	m.running = ""
@@ -130,10 +148,11 @@ func (m *machine) settle() {
 	synctest.Wait()
 	m.now = time.Now().UnixNano()
 	m.steps++
-	m.pulse.Add(1)
+	m.progress.Add(1)
 }
 
-// wait lets time pass. It returns the step, or nil if there is none.
+// wait lets time pass, and checks the invariants. It returns the step, or nil if no time may pass or the sequence has
+// failed.
 func (m *machine) wait(d time.Duration) *step {
 	d = min(d, m.MaxWait, maxAge-time.Duration(m.now-m.Start))
 	if d <= 0 || m.failure != nil {
@@ -152,12 +171,13 @@ func (m *machine) wait(d time.Duration) *step {
 	return c
 }
 
-// call makes a call, and completes c. It reports whether it did.
+// call makes the call c, sets its at, ok and reply, and checks the invariants. It returns false without a call if the
+// sequence has failed, or if the argument is too long or not allowed.
 func (m *machine) call(c *step) bool {
 	m.message = c.method.args.encode(append(m.message[:0], c.method.Header...), c.arg)
 	logged := wire.Call{Method: c.method.Name, Arg: m.message[len(c.method.Header):], Verbatim: c.verbatim,
 		Fixed: c.fixed, Failed: true}
-	if m.failure != nil || len(logged.Arg) > wire.MaxMessageBytes || m.KeepsEnums && c.leavesEnum() {
+	if m.failure != nil || len(logged.Arg) > wire.MaxMessageBytes || m.KeepsEnums && c.violatesEnum() {
 		return false
 	}
 	message := m.message
@@ -165,6 +185,7 @@ func (m *machine) call(c *step) bool {
 		message = c.method.Fixed[c.fixed-1]
 	}
 
+	// Journal the call as failed before it runs, in case it ends the process. Take discards the earlier coverage.
 	c.at = m.now
 	m.trace = append(m.trace, c)
 	m.journal.add(&logged)
@@ -182,14 +203,15 @@ func (m *machine) call(c *step) bool {
 	if c.ok {
 		logged.Failed = false
 		m.journal.replaceLast(&logged)
-		c.reply, _ = c.method.results.decode(logged.Reply) // a reply that is too long offers no values
+		c.reply, _ = c.method.results.decode(logged.Reply) // a reply that is too long stays empty
 	}
 	m.check(m.Invariants)
 	return true
 }
 
-// leavesEnum reports whether the argument of a call has a value outside of a closed enum, unless it is prescribed.
-func (c *step) leavesEnum() (leaves bool) {
+// violatesEnum reports whether a call's argument has a value that is not a constant of its closed enum. A prescribed
+// argument never counts.
+func (c *step) violatesEnum() (leaves bool) {
 	c.method.args.each(c.arg, func(p *place, v value) {
 		if p.Closed && !slices.Contains(p.Integers, v.n) && !slices.Contains(p.Texts, v.s) {
 			leaves = true
@@ -212,7 +234,8 @@ func (m *machine) check(names []string) {
 	}
 }
 
-// guard runs the user's code. A replica undoes a call that panics, but here it ends the sequence.
+// guard calls run, which runs the user's method or property with the given name, and turns a panic into a failure. A
+// replica would undo the call and go on. Native code cannot, so the sequence ends.
 func (m *machine) guard(name string, run func()) {
 	m.running = name
 	defer func() {
@@ -226,7 +249,8 @@ func (m *machine) guard(name string, run func()) {
 // maxReasonBytes limits a text of the program's in a report.
 const maxReasonBytes = 1000
 
-// fail ends the sequence. cause tells apart the failures of one method.
+// fail ends the sequence with a failure of the running method or property. cause distinguishes the failures of one
+// method, such as panics at different lines.
 func (m *machine) fail(reason, cause string) {
 	m.failure = &wire.Failure{Method: m.running, Key: m.running, Reason: reason[:min(len(reason), maxReasonBytes)]}
 	if !m.isProperty(m.running) {

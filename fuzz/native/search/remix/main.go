@@ -12,7 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
 )
 
-// Main runs the search that the files in the working directory ask for (see package wire).
+// Main is the entry point of the native search, which a generated test calls. It reads a wire.Request from the working
+// directory, searches p, and writes wire.Reports there.
 func Main(t *testing.T, p Program) {
 	check := func(err error) {
 		if err != nil {
@@ -42,29 +43,35 @@ func Main(t *testing.T, p Program) {
 }
 
 const (
-	// A step that takes stuckTicks is taken for endless. A module would have run out of fuel long before.
-	tick, stuckTicks = 50 * time.Millisecond, 40
-	// graceTime is what the search gets beyond Request.Duration to replay the tests, and to shorten a failure.
+	// tick is the period of the watchdog.
+	tick = 50 * time.Millisecond
+	// stuckTicks is the number of ticks after which a step counts as endless. A module would have run out of fuel long
+	// before.
+	stuckTicks = 40
+	// graceTime is the time beyond Request.Duration in which the search may still replay tests and shorten a failure.
 	graceTime = 5 * time.Second
 )
 
-// watch keeps the real time, which the bubbles cannot see. It counts its own ticks for a step, so that a process that
-// was stopped or starved is not taken for stuck.
+// watch is the watchdog. It sets the flags that depend on real time, which the bubbles cannot see, and ends the process
+// if a step is stuck. It measures a step in its own ticks, so that a process that was stopped or starved does not count
+// as stuck.
 func (s *search) watch() {
 	began, ticks, inWaits := time.Now(), 0, 0
-	for pulse, still := uint64(0), 0; still < stuckTicks; still++ {
+	for progress, idleTicks := uint64(0), 0; idleTicks < stuckTicks; idleTicks++ {
 		time.Sleep(tick)
 		s.expired.Store(time.Since(began) > s.Duration)
 		s.overdue.Store(time.Since(began) > s.Duration+graceTime)
 
+		// Sample how much of the real time goes to waits.
 		ticks++
 		if s.waiting.Load() {
 			inWaits++
 		}
 		s.slowWaits.Store(inWaits > 2+ticks/2)
 
-		if now := s.pulse.Load(); now != pulse {
-			pulse, still = now, 0
+		if now := s.progress.Load(); now != progress {
+			progress = now
+			idleTicks = 0
 		}
 	}
 

@@ -11,7 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
 )
 
-// neighbor returns a scalar that differs little from x. What is near a valid value is often valid too.
+// neighbor returns a random scalar for the place p that differs little from x. A value near a valid one is often valid
+// too.
 func (s *search) neighbor(p *place, x scalar) scalar {
 	switch p.Kind {
 	case wire.Bool:
@@ -26,7 +27,7 @@ func (s *search) neighbor(p *place, x scalar) scalar {
 		if x.n == 0 {
 			return scalar{n: s.now - s.now%1e9 + int64(s.duration())}
 		}
-		d := pick(s.random, s.duration(), 1) // the least step that keeps it round
+		d := pick(s.random, s.duration(), 1) // shifted rounds 1 up to the least step that keeps the time round
 		return scalar{n: x.n + pick[int64](s.random, 1, -1)*(shifted(x.n, d)-x.n)}
 	case wire.Bytes:
 		return scalar{s: s.nearBytes(x.s)}
@@ -34,7 +35,8 @@ func (s *search) neighbor(p *place, x scalar) scalar {
 	return scalar{s: s.nearText(x.s)}
 }
 
-// duration returns one near those of the tests and the source, or one between a second and some weeks.
+// duration returns a random duration: mostly one near a duration from the tests or the source, and otherwise one
+// between a second and some weeks.
 func (s *search) duration() time.Duration {
 	if len(s.durations) > 0 && s.percent(75) {
 		d := pick(s.random, s.durations...)
@@ -47,6 +49,7 @@ func (r random) nearInteger(n int64) int64 {
 	return pick(r, n-1, n+1, n-1, n+1, n-2, n+2, n*2, n/2, r.Int64N(4), r.Int64N(10))
 }
 
+// nearFloat is like nearInteger for the bits of a float that has size bytes.
 func (r random) nearFloat(bits int64, size int) int64 {
 	near := func(f float64) float64 { return pick(r, f*2, f/2, f+1, f-1) }
 	if size == 4 {
@@ -57,7 +60,8 @@ func (r random) nearFloat(bits int64, size int) int64 {
 
 var digits = regexp.MustCompile(`[0-9]{1,9}`)
 
-// nearNumberIn changes one number in a text, mostly the last. ok is false if it has none.
+// nearNumberIn changes one number in a text, mostly the last, as from "bay-07" to "bay-08". ok is false if the text has
+// no number.
 func (r random) nearNumberIn(text string) (_ string, ok bool) {
 	runs := digits.FindAllStringIndex(text, -1)
 	if runs == nil {
@@ -73,6 +77,7 @@ func (r random) nearNumberIn(text string) (_ string, ok bool) {
 	return fmt.Sprintf("%s%0*d%s", text[:run[0]], width, max(0, r.nearInteger(n)), text[run[1]:]), true
 }
 
+// nearText mostly changes a number in text. Otherwise it appends, cuts, repeats or replaces characters.
 func (r random) nearText(text string) string {
 	if near, ok := r.nearNumberIn(text); ok && r.percent(80) {
 		return near
@@ -102,7 +107,8 @@ func (r random) nearText(text string) string {
 	return string(runes)
 }
 
-// nearBytes keeps the length unless a number in them changes, since bytes may be an array or have a length inside.
+// nearBytes changes a decimal number in old, or else one byte. It avoids other changes of length, since the bytes may
+// be an array, or contain their own length.
 func (r random) nearBytes(old string) string {
 	if near, ok := r.nearNumberIn(old); ok && r.percent(50) {
 		return near

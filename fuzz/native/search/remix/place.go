@@ -6,24 +6,32 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
 )
 
-// place is a wire.Place with what the search has learned of it. A struct has the same places in all messages.
+// place is a position in the methods' types at which a value can occur, such as a parameter or the field Order.ID, with
+// what the search has learned about it. A struct has the same places in all messages.
 type place struct {
 	wire.Place
-	parts     []*place
+	// parts has the places of the element, the fields or the cases.
+	parts []*place
+	// constants has Place.Integers and Place.Texts as values.
 	constants []value
 
-	// examples are its values in the tests' successful calls, and refused those in their other calls.
-	examples, refused []value
-	// sources are the places whose values it may take.
+	// examples are the values that the place had in the tests' successful calls.
+	examples []value
+	// refusedExamples are the values that it had in their other calls.
+	refusedExamples []value
+	// sources are the places whose values this place may take.
 	sources []*source
-	// issued is set if the tests take its values from replies, as for an ID or a revision.
-	issued bool
-	// kept and changed count how calls have fared with an old value here, and with a new one.
-	kept, changed rate
+	// isIssued is set if the tests take the place's values from replies, as for an ID or a revision.
+	isIssued bool
+	// keptRate is the success rate of mutations that left a known value here.
+	keptRate successRate
+	// changedRate is the success rate of mutations that put a neighbor here.
+	changedRate successRate
 
-	// facts has its values in the current sequence. hot is set if that sequence changes them often.
-	facts []fact
-	hot   bool
+	// observed has the place's observations in the current sequence, oldest first.
+	observed []observation
+	// mutatesOften is set for a random subset of the places, which the current sequence mutates more than the others.
+	mutatesOften bool
 }
 
 func newPlaces(described []wire.Place) []*place {
@@ -48,27 +56,31 @@ func newPlaces(described []wire.Place) []*place {
 
 func (p *place) isScalar() bool { return p.Kind < wire.Option }
 
-// rate counts the successes of a choice.
-type rate struct{ tries, wins float64 }
+// successRate counts how often the calls that were generated with some choice have succeeded.
+type successRate struct{ tries, successes float64 }
 
-func (r *rate) estimate() float64 { return (r.wins + 1) / (r.tries + 2) }
+// estimate returns the probability of success by Laplace's rule, so an untried choice has 0.5.
+func (r *successRate) estimate() float64 { return (r.successes + 1) / (r.tries + 2) }
 
-// source is a place from which another can take a value.
+// source is a place from which another place can take its value. For example, the result of Create is a source for the
+// ID parameter of Delete.
 type source struct {
-	rate
+	// successRate counts the calls that took a value from this source.
+	successRate
 	from *place
-	// inTests is set if the value is one of its examples, and not a fact.
-	inTests bool
-	// linked is the share of the tests' values that an earlier call had at from. It is 0 for a source that was guessed.
-	linked float64
+	// usesExamples is set if the value is one of from.examples, and not one of from.observed.
+	usesExamples bool
+	// linkShare is the fraction of the taking place's values in the tests that an earlier call had at from. It is 0 for
+	// a source that the search has guessed.
+	linkShare float64
 }
 
-// source returns one of p.sources, which it adds if need be.
-func (p *place) source(from *place, inTests bool) *source {
-	i := slices.IndexFunc(p.sources, func(s *source) bool { return s.from == from && s.inTests == inTests })
+// source returns the element of p.sources with the given fields, and adds it if it is missing.
+func (p *place) source(from *place, usesExamples bool) *source {
+	i := slices.IndexFunc(p.sources, func(s *source) bool { return s.from == from && s.usesExamples == usesExamples })
 	if i < 0 {
 		i = len(p.sources)
-		p.sources = append(p.sources, &source{from: from, inTests: inTests})
+		p.sources = append(p.sources, &source{from: from, usesExamples: usesExamples})
 	}
 	return p.sources[i]
 }

@@ -8,10 +8,11 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 )
 
-// Program describes the user's package. A generated test fills it in.
+// Program describes the user's package, whose functions the search calls by reflection. A generated test fills it in.
 type Program struct {
-	// New is the package's function New. Options is set if it is called without its variadic parameter.
-	New     any
+	// New is the package's function New.
+	New any
+	// Options is set if New is called without its variadic parameter.
 	Options bool
 	// Methods maps the names in the module to those in Go.
 	Methods map[string]string
@@ -20,9 +21,12 @@ type Program struct {
 // function is New or a method, prepared for calls with the arguments in a message.
 type function struct {
 	fn reflect.Value
-	// in has the receiver and the context, if it takes them, and then variables for the params.
-	in       []reflect.Value
-	params   []*codec.Type
+	// in has the values for a call of fn: the receiver and the context, if fn takes them, and then a variable for each
+	// of params.
+	in []reflect.Value
+	// params has the codecs of the parameters that a message carries.
+	params []*codec.Type
+	// variadic is set if the last of params is the slice for a variadic parameter.
 	variadic bool
 	decoder  codec.Decoder
 	// takesRawJSON is set if a parameter may hold a json.RawMessage or a json.Number.
@@ -38,6 +42,7 @@ func (p Program) method(name string) *function {
 	return newFunction(m.Func, 1, false)
 }
 
+// newFunction prepares fn. receivers is 1 for a method, and 0 for New. options leaves out the last parameter.
 func newFunction(fn reflect.Value, receivers int, options bool) *function {
 	t := fn.Type()
 	f := &function{fn: fn, in: make([]reflect.Value, receivers), variadic: t.IsVariadic() && !options}
@@ -54,9 +59,9 @@ func newFunction(fn reflect.Value, receivers int, options bool) *function {
 	return f
 }
 
-// decode returns the arguments in a message. They are valid until its next call.
+// decode returns the arguments in a message. They are valid until the next call of decode.
 func (f *function) decode(message []byte) ([]reflect.Value, error) {
-	// The values may alias the message, and the program may keep or change them.
+	// Decode a copy: the values may alias the message, and the program may keep or change them.
 	args := f.in[len(f.in)-len(f.params):]
 	return args, f.decoder.Decode(append([]byte(nil), message...), f.params, args)
 }
@@ -79,21 +84,27 @@ func (f *function) call(state reflect.Value, message []byte) ([]reflect.Value, e
 type method struct {
 	wire.Method
 	*function
+	// args and results are the places of the whole argument and reply.
 	args, results *place
-	// fixed has the values of Method.Fixed.
+	// fixed has the decoded values of Method.Fixed.
 	fixed []value
 
-	// examples and refused are the tests' calls. learned are generated ones that have reached new code, and made the
-	// successful ones of the current sequence.
-	examples, refused, learned, made []*step
-	// generated counts how the generated calls have fared.
-	generated rate
+	// examples are the tests' distinct successful calls of the method.
+	examples []*step
+	// refusedExamples are the tests' other distinct calls of it.
+	refusedExamples []*step
+	// promising are generated calls that have reached new code.
+	promising []*step
+	// succeeded are the successful calls in the current sequence.
+	succeeded []*step
+	// generatedRate is the success rate of the generated calls.
+	generatedRate successRate
 }
 
 func newMethod(described wire.Method, f *function, places []*place) *method {
 	m := &method{Method: described, function: f, args: places[described.Args], results: places[described.Results]}
 	for _, message := range m.Fixed {
-		// The values serve only as facts, so an invalid argument simply has none.
+		// The call itself uses the message. The value serves only for observations, so an invalid argument stays empty.
 		var v value
 		if args, err := f.decode(message); err == nil {
 			encoded, _ := wire.Arguments(m.Name, args)

@@ -6,10 +6,12 @@ import (
 	"slices"
 )
 
-// A program may rely on a valid json.RawMessage or json.Number, so a variation that spoils one is not tried.
+// To the search, a json.RawMessage or json.Number is just bytes or a string, so a mutation can make it invalid. A
+// program may rely on its validity, so this file detects such arguments, and the search does not send them.
 
 var rawType, numberType = reflect.TypeFor[json.RawMessage](), reflect.TypeFor[json.Number]()
 
+// holdsRawJSON reports whether a value of type t can contain a json.RawMessage or a json.Number.
 func holdsRawJSON(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if t == rawType || t == numberType {
 		return true
@@ -30,7 +32,7 @@ func holdsRawJSON(t reflect.Type, seen map[reflect.Type]bool) bool {
 	return false
 }
 
-// hasInvalidJSON reports whether the generated argument of a call has such a spoiled value.
+// hasInvalidJSON reports whether the generated argument of a call has an invalid json.RawMessage or json.Number.
 func (c *step) hasInvalidJSON() bool {
 	m := c.method
 	if !m.takesRawJSON || c.fixed > 0 {
@@ -42,6 +44,8 @@ func (c *step) hasInvalidJSON() bool {
 	return err == nil && slices.ContainsFunc(args, isInvalidJSON)
 }
 
+// isInvalidJSON is hasInvalidJSON for a decoded value. An empty json.RawMessage in a struct is an absent field, and so
+// valid.
 func isInvalidJSON(v reflect.Value) bool {
 	switch k := v.Kind(); {
 	case v.Type() == rawType:

@@ -6,10 +6,13 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
 )
 
-// replay repeats a step of another sequence in this one. It returns the new step, or nil if there is none.
+// A step from a test or the corpus cannot be repeated literally: in a new sequence the program issues other IDs, and
+// the clock differs. This file adapts such a step to the current sequence.
+
+// replay repeats a step of another sequence in the current one. It returns the new step, or nil if it skipped the step.
 func (s *search) replay(old *step) *step {
 	switch {
-	case old.panicked || s.overdue.Load(): // a replica would undo that call, and go on
+	case old.panicked || s.overdue.Load(): // a replica would undo a call that panics, and go on
 		return nil
 	case old.method == nil:
 		return s.wait(old.wait)
@@ -20,15 +23,15 @@ func (s *search) replay(old *step) *step {
 	if !s.call(c) {
 		return nil
 	}
-	s.rename(c.method.results, old.reply, c.reply)
+	s.noteSubstitutions(c.method.results, old.reply, c.reply)
 	return c
 }
 
-// adapted moves a value of an old step into this sequence: an issued value is replaced by the one that was issued here,
-// and a time keeps its distance from the present.
+// adapted returns the value v at p in an old step, as it must be in the current sequence. An issued value is replaced
+// by its counterpart here, and a time keeps its distance from the present.
 func (s *search) adapted(old *step, p *place, v value) value {
 	if v.origin != nil {
-		if now, ok := s.renamed[identify(p, v)]; ok {
+		if now, ok := s.substitutions[identify(p, v)]; ok {
 			v.scalar = now
 			return v
 		}
@@ -39,18 +42,21 @@ func (s *search) adapted(old *step, p *place, v value) value {
 	return v
 }
 
-// rename notes which scalars of a new reply take the place of those in an old one.
-func (s *search) rename(p *place, old, now value) {
+// noteSubstitutions compares the old and the new reply of a replayed call, and records in s.substitutions which new
+// scalar takes the place of each old one.
+func (s *search) noteSubstitutions(p *place, old, now value) {
 	if p.isScalar() {
-		// The first reply that has a value has issued it. A later one may be a list in another order.
+		// Only the first reply with a value counts, since that has issued it. A later one may be a list in another
+		// order.
 		old.origin = p
-		if _, known := s.renamed[identify(p, old)]; !known && p.Kind != wire.Bool {
-			s.renamed[identify(p, old)] = now.scalar
+		if _, known := s.substitutions[identify(p, old)]; !known && p.Kind != wire.Bool {
+			s.substitutions[identify(p, old)] = now.scalar
 		}
 		return
 	}
 
+	// n is the case of a variant. The parts of different cases do not correspond.
 	for i := 0; old.n == now.n && i < min(len(old.parts), len(now.parts)); i++ {
-		s.rename(p.part(old, i), old.parts[i], now.parts[i])
+		s.noteSubstitutions(p.part(old, i), old.parts[i], now.parts[i])
 	}
 }

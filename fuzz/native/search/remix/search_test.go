@@ -188,10 +188,11 @@ func TestATestSucceedsWhateverItsClockWas(t *testing.T) {
 func TestVariationsKeepTheirType(t *testing.T) {
 	r := newRequest(t, "plant")
 	m := &method{args: newPlaces(r.Places)[r.Methods[0].Args]}
-	s := &search{machine: &machine{now: r.Start}, random: random{rand.New(rand.NewPCG(1, 1))}, style: style{heat: 50}}
+	s := &search{machine: &machine{now: r.Start}, random: random{rand.New(rand.NewPCG(1, 1))},
+		swarm: swarmConfig{mutatePercent: 50}}
 
 	for range 2000 {
-		v := variation{search: s, old: &step{method: m, arg: m.args.zero()}}
+		v := mutation{search: s, base: &step{method: m, arg: m.args.zero()}}
 		arg := v.argument()
 		encoded := m.args.encode(nil, arg)
 		_, err := candid.Parts(nil, slices.Concat(r.Methods[0].Header, encoded))

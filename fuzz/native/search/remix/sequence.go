@@ -7,26 +7,34 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
 )
 
-// style has the choices that hold for one sequence. No setting suits all bugs, so each sequence has its own (Groce et
-// al., "Swarm Testing", 2012). The numbers are percentages.
-type style struct {
-	// methods has those to call, the frequent ones repeatedly.
+// This file generates one sequence. It replays a prefix of a unit test or a corpus entry to reach an interesting state,
+// and then adds waits and mutated calls.
+
+// swarmConfig has the random settings of one sequence. No setting suits all bugs, so each sequence has its own (Groce
+// et al., "Swarm Testing", 2012).
+type swarmConfig struct {
+	// methods lists the methods to call. A method occurs several times if it is to be called more often.
 	methods []*method
-	// heat is how often a value is changed, and recent how often one of the last few facts is preferred.
-	heat, recent int
-	// reuse is how often a value that is not issued comes from an earlier call.
-	reuse int
-	// waits is their share among the moves.
-	waits int
+	// mutatePercent is the base probability that a mutation changes a scalar.
+	mutatePercent int
+	// recentPercent is the probability that a reused value is one of the last few at its source.
+	recentPercent int
+	// reusePercent is the probability that an unchanged scalar is replaced by a value from an earlier call. It is
+	// higher for an issued value.
+	reusePercent int
+	// waitPercent is the probability that a step is a wait.
+	waitPercent int
 }
 
-func (s *search) newStyle() {
-	st := style{heat: pick(s.random, 3, 10, 25), recent: pick(s.random, 20, 50, 90),
-		waits: pick(s.random, 0, 5, 15), reuse: pick(s.random, 15, 50, 85)}
+// chooseSwarmConfig sets s.swarm, and chooses the places that the sequence mutates often.
+func (s *search) chooseSwarmConfig() {
+	st := swarmConfig{mutatePercent: pick(s.random, 3, 10, 25), recentPercent: pick(s.random, 20, 50, 90),
+		waitPercent: pick(s.random, 0, 5, 15), reusePercent: pick(s.random, 15, 50, 85)}
 	for _, p := range s.places {
-		p.hot = len(p.examples) > 0 && !p.issued && s.percent(15)
+		p.mutatesOften = len(p.examples) > 0 && !p.isIssued && s.percent(15)
 	}
 
+	// add takes a method with a probability proportional to its weight, and a query less often.
 	heaviest := slices.MaxFunc(s.methods, func(a, b *method) int { return a.Weight - b.Weight }).Weight
 	add := func(m *method) {
 		if m != nil && s.IntN(heaviest) < m.Weight && (!m.Query || s.percent(25)) {
@@ -34,11 +42,13 @@ func (s *search) newStyle() {
 		}
 	}
 
-	// The methods that one test calls belong together.
+	// Favor the methods of one test, since they belong together.
 	theme := pick(s.random, s.tests...)
 	for range pick(s.random, 0, 6, 20) {
 		add(pick(s.random, theme...).method)
 	}
+
+	// Then give every method a random frequency, which may be 0, until there is at least one method.
 	counts := pick(s.random, []int{1, 1, 2}, []int{0, 0, 1, 1, 2, 6}, []int{0, 0, 0, 0, 3, 8})
 	for more := true; more; more = len(st.methods) == 0 {
 		for _, m := range s.methods {
@@ -47,32 +57,34 @@ func (s *search) newStyle() {
 			}
 		}
 	}
-	s.style = st
+	s.swarm = st
 }
 
-// generate makes the steps of one sequence.
+// generate runs the steps of one new sequence.
 func (s *search) generate() {
-	s.newStyle()
+	s.chooseSwarmConfig()
 	length := pick(s.random, 20, 40, 80, 160)
 
+	// Begin with a prefix of a test, preferably a long one, or with an entry of the corpus.
 	start := pick(s.random, s.tests...)
 	start = start[:max(s.IntN(len(start)+1), s.IntN(len(start)+1))]
 	if len(s.corpus.entries) > 0 && s.percent(60) {
 		start = s.corpus.pick(s.random)
 		length /= 2
 	}
-	s.begin(start)
+	s.replayPrefix(start)
 
 	for end := len(s.trace) + length; length > 0 && len(s.trace) < end && !s.isOver(); length-- {
-		s.move()
+		s.addStep()
 	}
 }
 
 func (s *search) isOver() bool { return s.failure != nil || s.overdue.Load() }
 
-// begin replays steps, sometimes with others among them.
-func (s *search) begin(steps []*step) {
-	// A refused call mostly has no effect.
+// replayPrefix replays the steps with which a sequence begins. In some sequences it adds noise: it inserts generated
+// steps, and drops old ones.
+func (s *search) replayPrefix(steps []*step) {
+	// noise is a percentage. Refused calls are mostly pruned, since they seldom have an effect.
 	noise, prunes := pick(s.random, 0, 0, 10), s.percent(90)
 	generated := 0
 
@@ -80,12 +92,12 @@ func (s *search) begin(steps []*step) {
 		if !old.verbatim {
 			generated++
 		}
-		if s.isOver() || len(s.trace) > maxResumed && generated > maxResumed {
+		if s.isOver() || len(s.trace) > maxReplayedSteps && generated > maxReplayedSteps {
 			return
 		}
 
 		if s.percent(noise) {
-			s.move()
+			s.addStep()
 		}
 		isIdle := prunes && old.isRefused() && i < len(steps)-1
 		if !isIdle && !s.percent(noise/2) {
@@ -94,46 +106,50 @@ func (s *search) begin(steps []*step) {
 	}
 }
 
-// move adds a wait or a call. It often insists on a call that is refused.
-func (s *search) move() {
-	if s.percent(s.style.waits) && !s.slowWaits.Load() {
+// addStep adds a wait or a call to the sequence. If the call is refused, it often tries other mutations for the same
+// method.
+func (s *search) addStep() {
+	if s.percent(s.swarm.waitPercent) && !s.slowWaits.Load() {
 		s.wait(s.waitTime())
 		return
 	}
 
-	m := pick(s.random, s.style.methods...)
+	m := pick(s.random, s.swarm.methods...)
 	for range pick(s.random, 1, 2, 5) {
-		if s.attempt(s.template(m)) {
+		if s.tryMutation(s.template(m)) {
 			return
 		}
 	}
 }
 
-// template returns the call of m to vary.
+// template returns a call of m to mutate: one from this sequence, a promising generated one, or one from the tests.
+// Without any, it returns a call with zero values.
 func (s *search) template(m *method) *step {
 	tested := len(m.examples) > 0
 	switch {
-	case len(m.made) > 0 && s.percent(15):
-		return pick(s.random, m.made...)
-	case len(m.learned) > 0 && (s.percent(25) || !tested && s.percent(70)):
-		return m.learned[max(s.IntN(len(m.learned)), s.IntN(len(m.learned)))]
-	case len(m.refused) > 0 && (s.percent(15) || !tested && s.percent(50)):
-		return pick(s.random, m.refused...)
+	case len(m.succeeded) > 0 && s.percent(15):
+		return pick(s.random, m.succeeded...)
+	case len(m.promising) > 0 && (s.percent(25) || !tested && s.percent(70)):
+		return m.promising[max(s.IntN(len(m.promising)), s.IntN(len(m.promising)))] // later ones more often
+	case len(m.refusedExamples) > 0 && (s.percent(15) || !tested && s.percent(50)):
+		return pick(s.random, m.refusedExamples...)
 	case tested:
 		return pick(s.random, m.examples...)
 	}
 	return &step{method: m, arg: m.args.zero()}
 }
 
-// attempt makes a variation of a call, and learns from its outcome. It reports whether that has succeeded.
-func (s *search) attempt(old *step) bool {
-	m, v := old.method, variation{search: s, old: old}
+// tryMutation makes a mutated copy of the call old, and learns from its outcome. It reports whether the call has
+// succeeded.
+func (s *search) tryMutation(old *step) bool {
+	m, v := old.method, mutation{search: s, base: old}
 	c := &step{method: m, arg: v.argument()}
-	s.fix(c)
+	s.prescribeArg(c)
 	if c.hasInvalidJSON() || !s.call(c) {
 		return c.ok
 	}
 
+	// Credit the choices of the mutation. A success that only repeats a recent reply counts for little.
 	gain := 0.0
 	if c.ok {
 		gain = 1
@@ -141,29 +157,31 @@ func (s *search) attempt(old *step) bool {
 			gain = 0.2
 		}
 	}
-	for _, r := range append(v.choices, &m.generated) {
+	for _, r := range append(v.rates, &m.generatedRate) {
 		r.tries++
-		r.wins += gain
+		r.successes += gain
 	}
 	if s.failure != nil {
 		return c.ok
 	}
 
-	// Until a method has succeeded, a call that gets further through its validation is the best start.
-	n := s.corpus.note(s.trace, s.blocks)
+	// Until a method has succeeded, a call that gets further through its validation is the best template. After the
+	// first success, those refused calls are dropped.
+	n := s.corpus.addCall(s.trace, s.blocks)
 	if n == firstSuccess {
-		m.learned = nil
+		m.promising = nil
 	}
-	isProgress := c.ok && n > nothingNew || m.generated.wins == 0 && n == newBlock
-	if isProgress && len(m.learned) < maxExamples {
-		m.learned = append(m.learned, c)
+	isProgress := c.ok && n > nothingNew || m.generatedRate.successes == 0 && n == newBlock
+	if isProgress && len(m.promising) < maxExamples {
+		m.promising = append(m.promising, c)
 	}
 	return c.ok
 }
 
-// isRepeat reports whether a successful call has the reply of a recent one, as that of an idempotent method has.
+// isRepeat reports whether a successful call has the same reply as one of the last eight calls of its method, as an
+// idempotent call has. A reply of only zero values never counts.
 func isRepeat(c *step) bool {
-	made := c.method.made
+	made := c.method.succeeded
 	hasValues := false
 	c.method.results.each(c.reply, func(p *place, v value) { hasValues = hasValues || !v.isZero() })
 	return hasValues && slices.ContainsFunc(made[max(0, len(made)-9):len(made)-1], func(old *step) bool {
@@ -173,10 +191,11 @@ func isRepeat(c *step) bool {
 
 func equal(a, b value) bool { return a.scalar == b.scalar && slices.EqualFunc(a.parts, b.parts, equal) }
 
-// waitTime returns a known duration, or the time until one that a call has named.
+// waitTime returns the duration of a wait: a random one, or about the time until a future moment that an earlier call
+// has named, such as a deadline.
 func (s *search) waitTime() time.Duration {
 	var ahead []time.Duration
-	for _, f := range s.facts.all {
+	for _, f := range s.pool.all {
 		if f.place.Kind == wire.Time && f.n > s.now {
 			ahead = append(ahead, roundUp(time.Duration(f.n-s.now), time.Millisecond))
 		}

@@ -6,11 +6,12 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/ddmin"
 )
 
-// shortenSteps limits the work of shorten.
+// shortenSteps limits the steps that one call of shorten runs.
 const shortenSteps = 200_000
 
-// shorten drops the steps that a failure does not need. The shrinker of the module could do that too, but here the
-// steps are cheap, and the origin of each value is known, so that later IDs follow when a counter shifts.
+// shorten drops the steps that a failing sequence does not need, by delta debugging. A candidate must fail with the
+// same key. The module's shrinker could do that too. But native steps are cheap, and each value's origin is known here,
+// so later IDs follow when a removal shifts a counter.
 func (s *search) shorten(best []*step, key string) []*step {
 	limit := s.steps + shortenSteps
 	try := func(candidate []*step) {
@@ -27,6 +28,7 @@ func (s *search) shorten(best []*step, key string) []*step {
 		}
 	}
 
+	// First drop all refused calls but the last step, since they seldom have an effect.
 	try(slices.DeleteFunc(slices.Clone(best), func(c *step) bool { return c.isRefused() && c != best[len(best)-1] }))
 
 	length := func() int { return len(best) }

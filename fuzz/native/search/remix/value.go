@@ -7,24 +7,31 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
 )
 
-// value is a part of a message. Its place has its type.
+// This file has the search's own representation of arguments and replies: a tree of values, which it can mutate without
+// reflection. It also converts that tree to and from Candid.
+
+// value is an argument or a reply, or a part of one. It has no type of its own: the place at which it occurs has that.
 type value struct {
 	scalar
+	// parts has the fields of a record, the elements of a list, the payload of a variant, or the value of an option
+	// that has one.
 	parts []value
 	// origin is the place in a reply from which a scalar has come, or nil. A replay takes it from there again.
 	origin *place
 }
 
-// scalar is a value without parts. n is a number, the bits of a float, the case of a variant, or a time in nanoseconds
-// since 1970. The zero time is the zero scalar, and any other time that does not fit n has its encoding in s.
+// scalar is a value without parts. The zero time.Time is the zero scalar.
 type scalar struct {
+	// n is an integer, a bool as 0 or 1, the bits of a float, the case of a variant, a duration in nanoseconds, or a
+	// time in nanoseconds since 1970.
 	n int64
+	// s is a string or bytes, or the encoding of a time that does not fit n.
 	s string
 }
 
 func (s scalar) isZero() bool { return s == scalar{} }
 
-// maxSeconds bounds the times that fit a scalar, with room for waits.
+// maxSeconds is the latest time that scalar.n holds, in seconds since 1970. It leaves room to add waits.
 const maxSeconds = 1 << 32
 
 var zeroSeconds = time.Time{}.Unix()
@@ -58,7 +65,8 @@ func (p *place) each(v value, visit func(*place, value)) {
 	}
 }
 
-// edited returns a copy of v, in which edit has replaced each value before its parts.
+// edited returns a copy of v in which each value is replaced by the result of edit. edit sees a value before its parts,
+// and then the parts of its own result.
 func (p *place) edited(v value, edit func(*place, value) value) value {
 	v = edit(p, v)
 	if len(v.parts) == 0 {
@@ -107,7 +115,8 @@ func encodeTime(out []byte, s scalar) []byte {
 	return binary.LittleEndian.AppendUint32(out, uint32(t.Nanosecond()))
 }
 
-// decode returns the value of a message without its header. ok is false if that does not have the type of p.
+// decode returns the value in a Candid message without its header. ok is false if the message does not have the type of
+// p.
 func (p *place) decode(message []byte) (_ value, ok bool) {
 	d := decoder{rest: string(message), budget: 2 * wire.MaxMessageBytes}
 	if v := d.value(p); d.budget >= 0 && d.rest == "" {
@@ -116,9 +125,12 @@ func (p *place) decode(message []byte) (_ value, ok bool) {
 	return value{}, false
 }
 
+// decoder reads values from a Candid message.
 type decoder struct {
+	// rest is the unread part of the message.
 	rest string
-	// budget limits the values, of which some take no bytes. It is negative after an error.
+	// budget is the number of values that may still be created, since some values take no bytes. It is negative after
+	// an error.
 	budget int
 }
 
@@ -126,7 +138,7 @@ func (d *decoder) value(p *place) (v value) {
 	count := uint64(len(p.parts))
 	switch p.Kind {
 	case wire.Bool, wire.Integer, wire.Float, wire.Duration:
-		v.n = p.fit(number(d.take(uint64(p.Size))))
+		v.n = p.truncate(littleEndian(d.take(uint64(p.Size))))
 	case wire.Text, wire.Bytes:
 		v.s = d.take(d.count())
 	case wire.Time:
@@ -160,6 +172,7 @@ func (d *decoder) take(n uint64) (taken string) {
 	return taken
 }
 
+// count reads a varint of up to four bytes: a length, or the case of a variant.
 func (d *decoder) count() uint64 {
 	n, size := binary.Uvarint([]byte(d.rest[:min(len(d.rest), 4)]))
 	if size <= 0 {
@@ -170,15 +183,15 @@ func (d *decoder) count() uint64 {
 	return n
 }
 
-// number reads up to eight bytes, the lowest first.
-func number(encoded string) int64 {
+// littleEndian reads up to eight bytes, the lowest first.
+func littleEndian(encoded string) int64 {
 	var bytes [8]byte
 	copy(bytes[:], encoded)
 	return int64(binary.LittleEndian.Uint64(bytes[:]))
 }
 
-// fit returns what a number at p keeps of n.
-func (p *place) fit(n int64) int64 {
+// truncate converts n to the integer type of p and back, as a Go conversion would.
+func (p *place) truncate(n int64) int64 {
 	unused := 64 - 8*p.Size
 	if p.Signed {
 		return n << unused >> unused
@@ -187,7 +200,7 @@ func (p *place) fit(n int64) int64 {
 }
 
 func decodeTime(encoded string) scalar {
-	seconds, nanoseconds := number(encoded), number(encoded[min(len(encoded), 8):])
+	seconds, nanoseconds := littleEndian(encoded), littleEndian(encoded[min(len(encoded), 8):])
 	switch {
 	case seconds == zeroSeconds && nanoseconds == 0:
 		return scalar{}
