@@ -13,40 +13,50 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/buildid"
 )
 
-// kept is the recording of one version of a Suite, as the user's cache stores it.
-type kept struct {
-	Tests map[string]keptTest
-	// IsComplete is set once all tests that a pass waits for have run.
+// cachedRecording is the recording of one version of a server's tests, as the user's cache stores it in gob. A version
+// is a test binary with its testdata.
+type cachedRecording struct {
+	// Tests has each test's last run, by name.
+	Tests map[string]cachedTest
+	// IsComplete is set once all tests within the limits have run in this version. A search cannot pass before that.
 	IsComplete bool
-	// IsCold is set if the due tests are as in a recording with an empty cache and no concurrent search.
+	// IsCold is set if the tests within the limits are the same as in a cold recording, which has an empty cache and no
+	// concurrent search. Only then may Suite.Record reuse the recording.
 	IsCold bool
 }
 
-// keptTest is the last run of a test.
-type keptTest struct {
-	Status status
-	// These are as in outcome.
+// cachedTest is the last run of a test.
+type cachedTest struct {
+	Status testStatus
+	// Logs, Problem, Collided and Elapsed are the logs, problem, portInUse and elapsed of the run's outcome.
 	Logs     [][]byte
 	Problem  string
 	Collided bool
 	Elapsed  time.Duration
-	// IsLate is set if the limits have left it out of the last complete recording, of any version.
+	// IsLate is set if the limits have left the test out of the last complete recording, of any version.
 	IsLate bool
-	// Turn is the time at which Suite.RecordLate has last begun it.
+	// Turn is the time at which Suite.RecordLate has last started the test.
 	Turn time.Time
 }
 
-// status says when a test has run.
-type status int
+// testStatus says in which version a test has last run.
+type testStatus int
 
 const (
-	never status = iota
-	stale        // in another version
-	due          // in this version, within the limits
-	extra        // in this version, beyond them
+	// statusNotRun is for a test without a run in the cache.
+	statusNotRun testStatus = iota
+	// statusStale is for a run in another version.
+	statusStale
+	// statusInLimits is for a run in this version, within the limits of a recording.
+	statusInLimits
+	// statusBeyondLimits is for a run in this version that those limits would leave out.
+	statusBeyondLimits
 )
 
-func (t keptTest) isFresh() bool { return t.Status == due || t.Status == extra }
+// isFresh reports whether the test has run in this version.
+func (t cachedTest) isFresh() bool {
+	return t.Status == statusInLimits || t.Status == statusBeyondLimits
+}
 
 func logBytes(logs [][]byte) (n int64) {
 	for _, log := range logs {
@@ -55,20 +65,21 @@ func logBytes(logs [][]byte) (n int64) {
 	return n
 }
 
-func (k *kept) set(name string, s status, o outcome) {
+// set stores the outcome of a test's run, and keeps the test's IsLate and Turn.
+func (k *cachedRecording) set(name string, s testStatus, o outcome) {
 	t := k.Tests[name]
-	k.Tests[name] = keptTest{Status: s, Logs: o.logs, Problem: o.problem, Collided: o.collided, Elapsed: o.elapsed,
+	k.Tests[name] = cachedTest{Status: s, Logs: o.logs, Problem: o.problem, Collided: o.portInUse, Elapsed: o.elapsed,
 		IsLate: t.IsLate, Turn: t.Turn}
 }
 
-// cacheKeys returns Suite.key and Suite.latestKey. Of the files that tests may read, key covers only the sizes and
-// times of those in testdata.
+// cacheKeys returns Suite.key and Suite.latestKey. key covers the test binaries, and the size and modification time of
+// each file in testdata. It does not cover any other file that a test may read.
 func (s *testSource) cacheKeys() (key, latestKey string) {
 	dir, hash := s.build.Dir, sha256.New()
 	fmt.Fprintln(hash, buildid.String(), dir)
 	latestKey = fmt.Sprintf("%x.latest", hash.Sum(nil))
 
-	fmt.Fprintln(hash, buildid.HashOf(s.build.Binary), buildid.HashOf(s.withSetup))
+	fmt.Fprintln(hash, buildid.HashOf(s.build.Binary), buildid.HashOf(s.binaryWithSetup))
 	_ = fs.WalkDir(os.DirFS(dir), "testdata", func(path string, _ fs.DirEntry, _ error) error { // it returns no error
 		if info, err := os.Stat(filepath.Join(dir, path)); err == nil && !info.IsDir() {
 			fmt.Fprintln(hash, path, info.Size(), info.ModTime().UnixNano())
@@ -78,17 +89,19 @@ func (s *testSource) cacheKeys() (key, latestKey string) {
 	return fmt.Sprintf("%x.entries", hash.Sum(nil)), latestKey
 }
 
-// read returns a recording from the cache, and reports whether it exists and is valid. Otherwise it is empty.
-func (s *Suite) read(key string) (*kept, bool) {
-	k := &kept{Tests: map[string]keptTest{}}
+// read returns the recording with the given key, and reports whether the cache has a valid one. If not, the recording
+// is empty.
+func (s *Suite) read(key string) (*cachedRecording, bool) {
+	k := &cachedRecording{Tests: map[string]cachedTest{}}
 	if gob.NewDecoder(bytes.NewReader(s.cache.Get(key))).Decode(k) != nil {
-		return &kept{Tests: map[string]keptTest{}}, false
+		return &cachedRecording{Tests: map[string]cachedTest{}}, false
 	}
 	return k, true
 }
 
-// load is read for this version. A new version inherits the tests that still exist from the latest one.
-func (s *Suite) load() (*kept, bool) {
+// load returns the recording of this version. If the cache has none, it returns the runs of the latest version as stale
+// ones, without the tests that no longer exist. It reports whether it found either recording.
+func (s *Suite) load() (*cachedRecording, bool) {
 	k, found := s.read(s.key)
 	if found {
 		return k, true
@@ -102,7 +115,7 @@ func (s *Suite) load() (*kept, bool) {
 			t.Logs = nil
 		}
 		if t.isFresh() {
-			t.Status = stale
+			t.Status = statusStale
 		}
 		size += logBytes(t.Logs)
 		k.Tests[name] = t
@@ -110,8 +123,9 @@ func (s *Suite) load() (*kept, bool) {
 	return k, found
 }
 
-// save stores k, unless a concurrent command has stored a better recording. A race costs only time.
-func (s *Suite) save(k *kept) {
+// save stores k, unless a concurrent command has stored a recording that is complete or cold while k is not. A race
+// between two commands only costs time.
+func (s *Suite) save(k *cachedRecording) {
 	if other, _ := s.read(s.key); other.IsComplete && !k.IsComplete || other.IsCold && !k.IsCold {
 		return
 	}

@@ -15,12 +15,14 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 )
 
-// Command is a command of the user's that builds and runs a raft.FSM, such as go test ./... . It runs in the current
-// directory, outside the sandbox.
+// Command is the user's command after "--", such as go test ./... , which builds and runs a raft.FSM. An overlay taps
+// the machine, so that the command logs the entries that it applies. It runs in the current directory, outside the
+// sandbox.
 type Command struct {
 	Args []string
-	// Input may be nil. Output receives both of its output streams.
-	Input  io.Reader
+	// Input is the standard input, or nil.
+	Input io.Reader
+	// Output receives the standard output and error.
 	Output io.Writer
 }
 
@@ -32,11 +34,12 @@ type CommandResult struct {
 	Failure error
 }
 
-// stopTime is how long a command may take to end after an interrupt.
-const stopTime = 5 * time.Second
+// stopTimeout is how long a command may take to end after an interrupt.
+const stopTimeout = 5 * time.Second
 
 // Record runs the command, and returns the entries that the raft.FSM of p has applied in all its processes. If ctx
-// ends, it interrupts the command, and returns those so far. scratch is the absolute path of a private folder.
+// ends, it interrupts the command, and returns the entries so far. scratch is the absolute path of a private
+// folder.
 func (c Command) Record(ctx context.Context, p *gobuild.Package, scratch string) (*CommandResult, error) {
 	taps, err := tapsOf(p)
 	if err != nil {
@@ -61,8 +64,8 @@ func (c Command) record(ctx context.Context, taps *Taps, scratch string, entries
 		return nil, err
 	}
 
-	// The folder is new, and part of the source. So go has no cached result for a test that links the machine, and a
-	// process needs nothing from its environment.
+	// Each process writes its log into this new folder, whose path is compiled into the tap. So go has no cached result
+	// for a test that links the machine, and a process needs nothing from its environment.
 	logs, err := os.MkdirTemp(scratch, "logs-")
 	if err != nil {
 		return nil, err
@@ -86,7 +89,7 @@ func (c Command) record(ctx context.Context, taps *Taps, scratch string, entries
 		return nil, err
 	}
 
-	applied := taps.choose(entries)
+	applied := taps.selectMachine(entries)
 	applied.Failure = failure
 	if unread > 0 {
 		applied.Problems = append(applied.Problems,
@@ -95,13 +98,14 @@ func (c Command) record(ctx context.Context, taps *Taps, scratch string, entries
 	return applied, nil
 }
 
-// run runs cmd in a process group of its own, since go run passes no signal on to its program.
+// run runs cmd, and returns its failure. err is set only if cmd cannot start. The command gets a process group of its
+// own, to which signals go, since go run passes no signal on to its program.
 func (c Command) run(cmd *exec.Cmd) (failure, err error) {
 	cmd.Stdin = c.Input
 	cmd.Stdout, cmd.Stderr = c.Output, c.Output
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
-	cmd.WaitDelay = stopTime
+	cmd.WaitDelay = stopTimeout
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
@@ -114,7 +118,8 @@ func (c Command) run(cmd *exec.Cmd) (failure, err error) {
 	return failure, nil
 }
 
-// addFolder adds a folder with the log of each process of a command. It returns the number of those beyond the limit.
+// addFolder adds the logs in dir, one from each process of a command. It returns the number of logs that it has not
+// read because of maxCommandBytes.
 func (e *entryLogs) addFolder(command, dir string) (unread int, _ error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {

@@ -17,42 +17,49 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 )
 
-// testSource holds the test files of one package, from which the parts that cannot run are removed.
+// testSource builds the test binary of one package. Tests that do not compile, or that cannot start in the sandbox,
+// must not cost the calls of the others. So testSource blanks out the offending declarations in its overlay, and builds
+// again.
 type testSource struct {
 	compiler *gobuild.Compiler
 	build    gobuild.TestBuild
 	// process describes a run of the binary, apart from its path, its arguments and its output.
 	process native.Process
-	// isControlled is set if the binary follows stdlib.RecordedTestVariable.
+	// isControlled is set if the binary has the patched standard library, in which stdlib.RecordedTestVariable fixes
+	// the clock, random numbers and map order.
 	isControlled bool
 	// paths are the user's test files. Their contents are in build.Files.
 	paths []string
-	// needed, unless it is nil, matches the declarations without which the binary is useless.
+	// needed, unless it is nil, matches the declarations without which the binary is useless, and which must not be
+	// removed.
 	needed *regexp.Regexp
 	// startOutput is what the binary has printed if it could not list its tests.
 	startOutput []byte
-	// withSetup, unless it is "", is the binary from before the setup was removed. It starts only in a copy of the
-	// package's directory.
-	withSetup string
+	// binaryWithSetup, unless it is "", is the path of the binary from before removeSetup. That binary starts only in a
+	// writable copy of the package's directory.
+	binaryWithSetup string
 }
 
 const (
-	// Removing a declaration breaks its users, and leaves imports unused, so it takes some rounds. After
-	// declarationRounds, whole files go.
-	declarationRounds, maxRounds = 12, 20
-	// clustertestPath is the end of an import path. Such tests start the go command and take long to build, and their
-	// calls go to a module.
+	// declarationAttempts is the number of compilations after which errors remove whole files, and no longer single
+	// declarations. It takes several, since a removal breaks the declaration's users and leaves imports unused.
+	declarationAttempts = 12
+	// maxCompileAttempts limits the compilations that follow a removal.
+	maxCompileAttempts = 20
+	// clustertestPath is the end of the import path of package clustertest. Tests that use it are removed: they start
+	// the go command, take long to build, and make their calls to a module.
 	clustertestPath = "lockstep/clustertest"
 )
 
-// read loads the test files. It reports whether one of them uses package clustertest.
+// read loads the test files into the overlay, and removes their imports of package clustertest, so that the tests which
+// use it no longer compile. It reports whether there was such an import.
 func (s *testSource) read() (usesClusters bool) {
 	for _, path := range s.compiler.TestFiles(s.build.Dir) {
 		text := slices.Clone(s.build.Files[path]) // it may be instrumented
 		if text == nil {
 			text, _ = s.compiler.ReadFile(path)
 		}
-		s.build.Files[path] = text // which hides a file that cannot be read
+		s.build.Files[path] = text // nil hides a file that cannot be read
 		if text != nil {
 			s.paths = append(s.paths, path)
 		}
@@ -64,15 +71,17 @@ func (s *testSource) read() (usesClusters bool) {
 	})
 }
 
-// compile builds the binary, without the declarations that have errors. It returns the first of those errors, or "".
+// compile builds the binary, and removes declarations with errors until it succeeds. skipped is the error that caused
+// the first removal, or "". compile fails if it would remove a declaration that is needed.
 func (s *testSource) compile(ctx context.Context) (skipped string, _ error) {
-	_ = os.Remove(s.build.Binary) // an earlier one would stay if no test is left
+	_ = os.Remove(s.build.Binary) // an earlier binary would stay if no test is left
 	needed := s.countNeeded()
 	var first gobuild.CompileError
-	for round := 0; ; round++ {
+	for attempt := 0; ; attempt++ {
 		err := s.compiler.Compile(ctx, s.build)
 		output, failed := errors.AsType[gobuild.CompileError](err)
-		if !failed || round == maxRounds || !s.removeErrors(string(output), round >= declarationRounds) {
+		if !failed || attempt == maxCompileAttempts ||
+			!s.removeErrors(string(output), attempt >= declarationAttempts) {
 			return skipped, err
 		}
 
@@ -105,7 +114,8 @@ var (
 	errorFile = regexp.MustCompile(`[^\s(]+_test\.go`)
 )
 
-// removeErrors removes what the output of the go command blames, and reports whether there was anything.
+// removeErrors removes the declarations at which the go command's output reports errors, and reports whether it removed
+// anything. It removes a whole file if wholeFiles is set, or if it finds no such declaration in that file.
 func (s *testSource) removeErrors(output string, wholeFiles bool) (removed bool) {
 	lines := map[string][]int{}
 	for _, match := range errorPosition.FindAllStringSubmatch(output, -1) {
@@ -132,8 +142,9 @@ func (s *testSource) removeErrors(output string, wholeFiles bool) (removed bool)
 // stackPosition matches a line of a test file in a stack trace.
 var stackPosition = regexp.MustCompile(`(?m)^\t(.*_test\.go:\d+)`)
 
-// removeSetup removes what may have kept the tests from starting, and reports whether there was anything. output is
-// that of their process.
+// removeSetup removes one piece of code that may have kept the tests from starting, and reports whether it found any.
+// output is that of the failed process. If it has a stack trace, the outermost declaration in a test file goes.
+// Otherwise TestMain goes, or else all init functions.
 func (s *testSource) removeSetup(output []byte) bool {
 	if stack := stackPosition.FindAllSubmatch(output, -1); stack != nil {
 		return s.removeErrors(string(stack[len(stack)-1][1]), false)
@@ -148,7 +159,8 @@ func (s *testSource) removeSetup(output []byte) bool {
 	return s.removeAll(named("TestMain")) || s.removeAll(named("init"))
 }
 
-// keepSetup sets withSetup if the binary starts in a copy of the package's directory, and then returns its tests.
+// keepSetup tries the current binary in a writable copy of the package's directory. If it starts there, keepSetup saves
+// it as binaryWithSetup, and returns the names of its tests.
 func (s *testSource) keepSetup(ctx context.Context) ([]string, error) {
 	inCopy := *s
 	inCopy.process.InCopy = true
@@ -156,8 +168,8 @@ func (s *testSource) keepSetup(ctx context.Context) ([]string, error) {
 	if err != nil || listed.testNames() == nil {
 		return nil, err
 	}
-	s.withSetup = s.build.Binary + ".setup"
-	return listed.testNames(), os.Rename(s.build.Binary, s.withSetup)
+	s.binaryWithSetup = s.build.Binary + ".setup"
+	return listed.testNames(), os.Rename(s.build.Binary, s.binaryWithSetup)
 }
 
 // removeAll removes the functions and specs that match from all files, and reports whether there were any.
@@ -176,7 +188,7 @@ func (s *testSource) removeAll(matches func(ast.Node) bool) (removed bool) {
 	return removed
 }
 
-// removeLines removes the declarations that have one of the lines, and reports whether there were any.
+// removeLines blanks out the declarations that contain one of the lines, and reports whether there were any.
 func removeLines(text []byte, lines []int) (removed bool) {
 	file, nodes := declarations(text)
 	if file == nil {
@@ -195,8 +207,9 @@ func removeLines(text []byte, lines []int) (removed bool) {
 
 var declarationStart = regexp.MustCompile(`(?m)^(func|var|type|const) `)
 
-// removeUnparsable removes the declarations with syntax errors, and reports whether there were any. The parser blames a
-// missing brace on a later one, so they are told apart by their indentation.
+// removeUnparsable blanks out the declarations with syntax errors, and reports whether there were any. The parser would
+// blame a missing brace on a later declaration. So this splits the text at unindented keywords, and parses each piece
+// by itself.
 func removeUnparsable(text []byte) (removed bool) {
 	end := len(text)
 	for _, match := range slices.Backward(declarationStart.FindAllIndex(text, -1)) {
@@ -210,7 +223,8 @@ func removeUnparsable(text []byte) (removed bool) {
 	return removed
 }
 
-// declarations returns the parts of a file that can be removed by themselves. It returns nil for a syntax error.
+// declarations parses a file, and returns the nodes that can be removed individually: its declarations, and the specs
+// of a parenthesized group. It returns nil after a syntax error.
 func declarations(text []byte) (_ *token.File, nodes []ast.Node) {
 	fset := token.NewFileSet()
 	syntax, err := parser.ParseFile(fset, "", text, parser.SkipObjectResolution)

@@ -5,15 +5,19 @@
 //	                                                                   │  (compile.go)
 //	sequences (sequences.go) ◀── a log of calls ◀── one process for each test, in the sandbox (run.go)
 //
+// To tap a method is to insert a statement at its beginning that logs each call.
+//
 // Package stdlib gives each test the same clock, random numbers and map order each time. A test that fails with those
 // runs again without them (repeat.go).
 //
 // A raft.FSM logs only its entries, through package logtap (machine.go, entries.go). It can do so in a command that
 // the user names, too (command.go).
 //
-// For the native judge, a Binary logs entries when it runs a test, and nothing when it serves the machine (server.go).
-// Its likeliest tests run first (order.go). Its Suite keeps each test's logs in the user's cache (kept.go), so that a
-// search after an edit can start with the stale ones while the tests run again (suite.go, suiterun.go).
+// The native judge tests a server: a package with a raft.FSM, whose tests may need sockets and disks. One Binary logs
+// entries when it runs a test, and nothing when it serves the machine to the judge (server.go). The tests that most
+// likely apply entries run first (order.go). A Suite keeps each test's logs in the user's cache (cache.go). A log is
+// stale if an earlier version of the tests has produced it. After an edit, a search can start with the stale logs while
+// the tests run again (suite.go, suiterun.go).
 //
 // # Invariants
 //

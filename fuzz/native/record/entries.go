@@ -11,21 +11,28 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/native/record/logtap"
 )
 
+// This file reads the output of package logtap, and reduces it to distinct logs within the limits of a recording.
+
 // Entry is a command that a raft.FSM has applied.
 type Entry struct {
-	// Index and Term are as the machine got them. Tests often leave them 0.
-	Index, Term uint64
-	// Extensions, like Term, is only recorded for the native judge.
-	Data, Extensions []byte
+	// Index is the entry's index as the machine got it. Tests often leave it 0.
+	Index uint64
+	// Term is like Index, but is only recorded for the native judge.
+	Term uint64
+	Data []byte
+	// Extensions is only recorded for the native judge.
+	Extensions []byte
 }
 
-// Log has the entries of one machine.
+// Log has the entries that one instance of a raft.FSM has applied.
 type Log struct {
-	// Machine is the Label of its Tap. Test names the test that has applied the entries, and Clock is the time of the
-	// first.
-	Machine, Test string
-	Clock         time.Time
-	Entries       []Entry
+	// Machine is the Tap.Label of the machine's type.
+	Machine string
+	// Test names the test or command that has applied the entries.
+	Test string
+	// Clock is the time at which the first entry was applied. It is only recorded for the native judge.
+	Clock   time.Time
+	Entries []Entry
 }
 
 func compareEntries(a, b Entry) int {
@@ -36,8 +43,10 @@ func compareEntries(a, b Entry) int {
 // entryLogs collects the entries of many processes.
 type entryLogs struct {
 	logs []Log
-	// oversized counts entries, and cut machines.
-	oversized, cut int
+	// oversized counts the entries that were too large to log.
+	oversized int
+	// cut counts the machines whose later entries were not logged.
+	cut int
 	// isNative is set if the limits of the native judge apply.
 	isNative bool
 }
@@ -66,14 +75,15 @@ func (e *entryLogs) add(test string, output []byte) {
 	}
 }
 
-// startsOver reports whether an index returns to the beginning of a log, as when a test resets its machine in place.
+// startsOver reports whether an entry with the given index begins the log again, as when a test resets its machine in
+// place. The entry then starts a new log.
 func startsOver(log []Entry, index uint64) bool {
 	return index > 0 && index == log[0].Index && index < log[len(log)-1].Index
 }
 
-// choose returns the logs to keep, in an order that does not depend on that of the processes, and clauses about the
-// entries that are missing.
-func (e *entryLogs) choose() (logs []Log, problems []string) {
+// selectLogs returns the logs to keep, in an order that does not depend on the order of the processes. problems has a
+// clause for each limit that has cost entries.
+func (e *entryLogs) selectLogs() (logs []Log, problems []string) {
 	entryBytes, allBytes := logtap.MaxEntryBytes, maxBytes
 	if e.isNative {
 		entryBytes, allBytes = logtap.MaxNativeEntryBytes, maxNativeBytes
@@ -102,14 +112,15 @@ func entriesOf(logs []Log) (entries [][]Entry) {
 	return entries
 }
 
-// withoutPrefixes sorts logs, and returns those that no other begins with. The replicas of a cluster apply the same
-// log, and may stop at different entries.
+// withoutPrefixes sorts logs, and returns them without each log that is a prefix of another. The replicas of a test's
+// cluster apply the same log, and may stop at different entries.
 func withoutPrefixes(logs []Log) (kept []Log) {
 	compare := func(a, b []Entry) int { return slices.CompareFunc(a, b, compareEntries) }
 	slices.SortFunc(logs, func(a, b Log) int {
 		return cmp.Or(compare(a.Entries, b.Entries), cmp.Compare(b.Test, a.Test))
 	})
 
+	// After sorting, a prefix directly precedes a log that extends it.
 	for i, log := range logs {
 		n := len(log.Entries)
 		isPrefix := i+1 < len(logs) && n <= len(logs[i+1].Entries) && compare(log.Entries, logs[i+1].Entries[:n]) == 0
@@ -120,8 +131,8 @@ func withoutPrefixes(logs []Log) (kept []Log) {
 	return kept
 }
 
-// withinLimits shortens logs to the size of a Recording. They take turns, so that a load test cannot crowd out the
-// others.
+// withinLimits shortens logs to maxCalls entries and about allBytes in total, and counts the dropped entries. It takes
+// one entry from each log in turn, so that a load test cannot crowd out the others.
 func withinLimits(logs []Log, allBytes int) (kept []Log, dropped int) {
 	kept = make([]Log, len(logs))
 	var entries, size int

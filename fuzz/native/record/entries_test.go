@@ -112,7 +112,7 @@ func TestLongLogsLeaveRoomForShortOnes(t *testing.T) {
 	}
 	e.add("", []byte(`{"Index":98}`+"\n"+`{"Index":99}`+"\n"+`{"Cut":true}`+"\n"+`{"Ind`))
 
-	chosen, problems := e.choose()
+	chosen, problems := e.selectLogs()
 	logs := entriesOf(chosen)
 	if n := len(slices.Concat(logs...)); n != maxCalls || len(logs[20]) != 2 || len(problems) != 2 {
 		t.Errorf("%d entries were kept, the short log is %v, and the problems are %q", n, logs[20], problems)

@@ -16,12 +16,19 @@ import (
 // tapFolder is the folder of package tap, for package native.
 const tapFolder = "record/tap"
 
-// instrumenter finds the insertions that make a program log its calls.
+// instrumenter computes the insertions that make a program log its calls through package tap. For example, a method
+// Put(key string) error begins with
+//
+//	defer lockstep_tap.Enter(s, "put", &key)(&lockstep_2);
+//
+// where lockstep_2 is a name that its result has gained.
 type instrumenter struct {
 	*gobuild.Package
-	// tapped has the name under which each function is logged, as tap.Enter takes it.
+	// tapped maps each function to tap to the method name that tap.Enter gets. The name is "" for New and for
+	// properties, whose calls are not logged.
 	tapped map[*types.Func]string
 
+	// insertions collects the insertions for the current file.
 	insertions []native.Insertion
 }
 
@@ -51,8 +58,8 @@ func (in *instrumenter) files() (map[string][]byte, error) {
 	return files, nil
 }
 
-// addMethods taps the program's methods in t, and in the types that t embeds. A wrapper that overrides a method of a
-// service so learns from the tests of that service.
+// addMethods marks the program's methods in t for tapping, and the methods with the same name and signature in the
+// types that t embeds. So a wrapper that overrides a method of a service learns from the tests of that service.
 func (in *instrumenter) addMethods(t types.Type, seen map[*types.Named]bool) {
 	named, ok := gotypes.WithoutPointer(t).(*types.Named)
 	if !ok || seen[named] {
@@ -123,7 +130,7 @@ func (in *instrumenter) surround(n ast.Node, before, after string) {
 		native.Insertion{At: n.End(), Text: after})
 }
 
-// tap makes a function log its calls.
+// tap inserts the call of tap.Enter or tap.EnterNew at the beginning of a function.
 func (in *instrumenter) tap(d *ast.FuncDecl, name string, isNew bool) {
 	receiver := "nil"
 	if d.Recv != nil {
@@ -138,6 +145,7 @@ func (in *instrumenter) tap(d *ast.FuncDecl, name string, isNew bool) {
 		}
 	}
 
+	// A single result needs parentheses before it can get a name.
 	if r := d.Type.Results; r != nil && !r.Opening.IsValid() {
 		in.surround(r, "(", ")")
 	}
@@ -153,7 +161,8 @@ func (in *instrumenter) tap(d *ast.FuncDecl, name string, isNew bool) {
 	in.insertions = append(in.insertions, native.Insertion{At: d.Body.Lbrace + 1, Text: statement})
 }
 
-// names returns the names in a list, which may be nil. It names the entries that are blank or have no name.
+// names returns the names of the receiver, parameters or results in list, which may be nil. It inserts a name for each
+// one that is blank or unnamed.
 func (in *instrumenter) names(list *ast.FieldList) (names []string) {
 	if list == nil {
 		return nil
@@ -177,6 +186,7 @@ func (in *instrumenter) names(list *ast.FieldList) (names []string) {
 	return names
 }
 
+// pointers returns the addresses of variables as an argument list, such as "&a, &b".
 func pointers(names []string) string {
 	if len(names) == 0 {
 		return ""
@@ -192,6 +202,7 @@ func (in *instrumenter) readsClock(call *ast.CallExpr) bool {
 		return false
 	}
 
+	// Find the variable that holds the clock: now in s.now(), or clock in s.clock.Now().
 	holder := ast.Unparen(call.Fun)
 	if s, ok := holder.(*ast.SelectorExpr); ok && in.Info.Selections[s] != nil {
 		method, isMethod := in.Info.Selections[s].Obj().(*types.Func)

@@ -19,13 +19,16 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
+// This file taps a raft.FSM: it builds an overlay in which Apply and ApplyBatch pass their entries to package logtap.
+
 //go:embed logtap/logtap.go
 var logtapSource string
 
 // logtapFolder is the place of package logtap in the user's module.
 const logtapFolder = native.MachineFolder + "/logtap"
 
-// sandboxSetup is the setup of package logtap in the sandbox. It does what tap.Start does.
+// sandboxSetup is the body of logtap's init function in the sandboxed tests of a module's package. Like tap.Start, it
+// chooses the log file, and enters the package's directory.
 var sandboxSetup = fmt.Sprintf(`
 	log := os.TempDir() + "/" + %q
 	create = func() (*os.File, error) { return os.Create(log) }
@@ -39,13 +42,16 @@ var sandboxSetup = fmt.Sprintf(`
 	}
 `, wire.LogFile, tap.DirFile)
 
-// Tap is a method through which a raft.FSM gets its entries.
+// Tap identifies a method whose entries are logged: the Apply or ApplyBatch of a raft.FSM.
 type Tap struct {
-	// Label is as logtap.Enter takes it.
+	// Label names the machine's type for the native judge, and is "" for a module (see logtap.Enter).
 	Label string
-	// File declares the method with the given name. Receivers has the name of its type, and the aliases of that.
-	File, Method string
-	Receivers    []string
+	// File is the path of the file that declares the method.
+	File string
+	// Method is the method's name.
+	Method string
+	// Receivers has the name of the receiver's type, and the aliases of that type.
+	Receivers []string
 }
 
 // NewTap returns the tap for a method with a body, which file declares.
@@ -67,7 +73,8 @@ type Taps struct {
 	Methods               []Tap
 }
 
-// tapsOf returns those of the raft.FSM that is the program of p.
+// tapsOf returns the taps for the raft.FSM that is the program of p. It fails if a method has no body in the user's
+// module, since nothing could be inserted there.
 func tapsOf(p *gobuild.Package) (*Taps, error) {
 	taps := &Taps{ModulePath: p.ModulePath, ModuleDir: p.ModuleDir}
 	for _, method := range []*types.Func{p.FSM.Apply, p.FSM.ApplyBatch} {
@@ -109,8 +116,8 @@ func (t *Taps) files(setup string, read func(string) ([]byte, error)) (map[strin
 	return files, nil
 }
 
-// insert returns the text of a file in which the method calls package logtap. It parses the text again, since the
-// analyzed file may be patched for a replica.
+// insert returns the text of a file with a call of logtap.Enter at the beginning of the tapped method. It parses the
+// text itself, since the file that the build has analyzed may be patched for a replica.
 func (t Tap) insert(text []byte, logtapPath string) ([]byte, error) {
 	fset := token.NewFileSet()
 	syntax, err := parser.ParseFile(fset, "", text, parser.SkipObjectResolution)
@@ -124,6 +131,7 @@ func (t Tap) insert(text []byte, logtapPath string) ([]byte, error) {
 			continue
 		}
 
+		// Each tap imports logtap under its own name, since a file may have several taps.
 		in, alias := &instrumenter{}, "lockstep_"+t.Receivers[0]+"_"+t.Method
 		statement := fmt.Sprintf("defer %s.Enter(%q, %s, %s)();", alias, t.Label, in.names(d.Recv)[0],
 			in.names(d.Type.Params)[0])

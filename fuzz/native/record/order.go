@@ -11,12 +11,13 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/raftfsm"
 )
 
-// likeliestFirst returns the tests in the order in which they should run, since a server has more than fit into the
-// time. First come those that call Apply themselves or through a helper, and among equals those whose file is named
-// like the machine's.
+// likeliestFirst returns the tests in the order in which they should run, since a server has more tests than fit into
+// the time. The likeliest to apply entries come first: tests that call Apply, directly or through a helper. Among
+// equals, a test comes first if its file is named like the machine's, as fsm_test.go is for fsm.go.
 //
-// It goes by names alone, so the Apply of a running raft counts too. A mistake only changes which tests are left out.
+// It goes by names alone, so a call of raft.Raft.Apply counts too. A mistake only changes which tests are left out.
 func (b *Binary) likeliestFirst() []string {
+	// mentionedBy maps an identifier to the functions in test files that use it.
 	mentionedBy, isNearby := map[string][]string{}, map[string]bool{}
 	for _, path := range b.source.paths {
 		_, nodes := declarations(b.source.build.Files[path])
@@ -34,6 +35,7 @@ func (b *Binary) likeliestFirst() []string {
 		}
 	}
 
+	// Find the functions from which one of these names can be reached.
 	applies := map[string]bool{}
 	for queue := []string{"Apply", "ApplyBatch", raftfsm.Function}; len(queue) > 0; queue = queue[1:] {
 		if name := queue[0]; !applies[name] {

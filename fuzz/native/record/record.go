@@ -21,11 +21,11 @@ type Recording struct {
 	Logs [][]Entry
 	// Tests counts the test functions that have made calls.
 	Tests int
-	// Unstarted counts those that the limits have left out.
+	// Unstarted counts the test functions that the limits have left out.
 	Unstarted int
-	// OtherArgs names those that have made a state with other arguments of New than Settings.Init.
+	// OtherArgs names the tests that have called New with other arguments than Settings.Init.
 	OtherArgs []string
-	// Called has the methods that they have called, and whether a call has succeeded.
+	// Called has a key for each method that a test has called. The value is true if such a call has succeeded.
 	Called map[string]bool
 	// Problems are clauses about calls that may be missing, such as "TestServe may not open a socket".
 	Problems []string
@@ -35,9 +35,9 @@ type Recording struct {
 
 // Settings describe the search that a recording is for.
 type Settings struct {
-	// Duration is its time, or 0.
+	// Duration is the length of the search, or 0 if it has no time limit.
 	Duration time.Duration
-	// Init is its argument of New, in Candid. A raft.FSM has none.
+	// Init is the argument that the search gives New, in Candid. A raft.FSM has none.
 	Init []byte
 	// Repeats runs quick tests twice, which makes Recording.MayVary more reliable.
 	Repeats bool
@@ -50,10 +50,11 @@ type recorder struct {
 	testingTime time.Duration
 	// repeats is Settings.Repeats.
 	repeats bool
-	// logs has the sequences of each test.
-	logs [][][]wire.Call
-	// entries has the logs of a raft.FSM, if isFSM is set.
-	isFSM   bool
+	// sequencesByTest has the sequences of each test, until selectSequences merges them.
+	sequencesByTest [][][]wire.Call
+	// isFSM is set if the program is a raft.FSM, whose tests yield entries instead of sequences.
+	isFSM bool
+	// entries collects those entries.
 	entries entryLogs
 }
 
@@ -70,8 +71,11 @@ func Tests(ctx context.Context, p *gobuild.Package, scratch string, search Setti
 	}
 
 	r := &recorder{Called: map[string]bool{}, isFSM: p.FSM != nil, repeats: search.Repeats}
+
+	// The patched standard library makes a recording repeatable, so that a seed repeats a run that plays it. No such
+	// run plays the entries of a raft.FSM.
 	compiler, isControlled := p.Compiler(), false
-	if !r.isFSM { // no run of a seed plays the entries of a raft.FSM
+	if !r.isFSM {
 		compiler, isControlled = p.PatchedCompiler(ctx)
 	}
 
@@ -88,7 +92,7 @@ func Tests(ctx context.Context, p *gobuild.Package, scratch string, search Setti
 
 		names, err := r.prepare(ctx, s)
 		if output, failed := errors.AsType[gobuild.CompileError](err); failed {
-			r.problem("the tests of %s do not compile (%v)", own.Types.Name(), output)
+			r.addProblem("the tests of %s do not compile (%v)", own.Types.Name(), output)
 			continue
 		}
 		if err == nil {
@@ -99,18 +103,19 @@ func Tests(ctx context.Context, p *gobuild.Package, scratch string, search Setti
 		}
 	}
 
-	r.choose()
-	logs, missing := r.entries.choose()
+	r.selectSequences()
+	logs, missing := r.entries.selectLogs()
 	r.Logs = entriesOf(logs)
 	r.Problems = append(missing, r.Problems...)
 	return &r.Recording, nil
 }
 
-func (r *recorder) problem(format string, args ...any) {
+func (r *recorder) addProblem(format string, args ...any) {
 	r.Problems = append(r.Problems, fmt.Sprintf(format, args...))
 }
 
-// prepare builds the test binary, and returns the names of its tests.
+// prepare builds a test binary that starts in the sandbox, and returns the names of its tests. It returns no names if
+// the binary does not start, even without its setup.
 func (r *recorder) prepare(ctx context.Context, s *testSource) ([]string, error) {
 	usesClusters := s.read()
 	skipped, err := s.compile(ctx)
@@ -118,12 +123,13 @@ func (r *recorder) prepare(ctx context.Context, s *testSource) ([]string, error)
 		return nil, err
 	}
 	if usesClusters {
-		r.problem("tests that use clustertest or do not compile were left out")
+		r.addProblem("tests that use clustertest or do not compile were left out")
 	} else if skipped != "" {
-		r.problem("some tests do not compile (%s)", skipped)
+		r.addProblem("some tests do not compile (%s)", skipped)
 	}
 
-	// The setup of all tests may need a database, or end quietly without one, although most of them do not.
+	// The setup, such as TestMain, may fail or end quietly without a database that most tests do not need. So remove
+	// one piece of it at a time, until the binary lists its tests.
 	var namesWithSetup []string
 	for removals := 0; ; removals++ {
 		listed, err := s.run(ctx, "-test.list=.")
@@ -132,24 +138,25 @@ func (r *recorder) prepare(ctx context.Context, s *testSource) ([]string, error)
 		case err != nil:
 			return nil, err
 		case len(names) > 0 && namesWithSetup != nil:
-			if s.needed != nil { // any other binary serves no machine
-				r.problem("the machine runs without a part of the tests' setup, such as TestMain, which writes in " +
+			if s.needed != nil { // only such a binary also serves the machine
+				r.addProblem("the machine runs without a part of the tests' setup, such as TestMain, which writes in " +
 					"the package's directory")
 			}
 			return namesWithSetup, nil
 		case len(names) > 0 && removals > 0:
-			r.problem("the tests start only without a part of their setup, such as TestMain")
+			r.addProblem("the tests start only without a part of their setup, such as TestMain")
 			return names, nil
 		case len(names) > 0:
 			return names, nil
 		case removals == maxRemovals || !s.removeSetup(listed.output):
 			s.startOutput = listed.output
 			if failure := listed.Failure(); failure != "" {
-				r.problem("the start of the tests %s", failure)
+				r.addProblem("the start of the tests %s", failure)
 			}
 			return nil, nil
 		}
 
+		// If the setup only has to write in the package's directory, tests can still run with it, in a copy.
 		if listed.NeedsCopy && removals == 0 {
 			if namesWithSetup, err = s.keepSetup(ctx); err != nil {
 				return nil, err
@@ -161,5 +168,5 @@ func (r *recorder) prepare(ctx context.Context, s *testSource) ([]string, error)
 	}
 }
 
-// maxRemovals limits the parts of their setup that the tests are tried without.
+// maxRemovals limits the pieces of setup that prepare removes.
 const maxRemovals = 4

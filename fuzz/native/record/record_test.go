@@ -151,9 +151,9 @@ func TestLargeTestsLeaveRoomForSmallOnes(t *testing.T) {
 	for i := range 2 * maxCalls {
 		large = append(large, wire.Call{Method: "large", Arg: fmt.Append(nil, i), Instance: i / 10})
 	}
-	r.add("large", large)
-	r.add("small", []wire.Call{{Method: "small"}})
-	r.choose()
+	r.addCalls("large", large)
+	r.addCalls("small", []wire.Call{{Method: "small"}})
+	r.selectSequences()
 
 	if calls := len(slices.Concat(r.Sequences...)); calls > maxCalls || r.Sequences[1][0].Method != "small" {
 		t.Errorf("%d calls were kept, and the second sequence is %+v", calls, r.Sequences[1])

@@ -12,11 +12,16 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild/stdlib"
 )
 
+// A seed repeats a run only if the recording is the same each time. So a test first runs controlled: with a fixed
+// clock, fixed random numbers and a fixed map order. This file runs tests that way, and detects recordings that may
+// still vary.
+
 // repeatTime bounds the time for which the tests of a package run a second time.
 const repeatTime = 2 * time.Second
 
-// runRepeatably is runTest with the clock, random numbers and map order under control, where that is possible.
-func (s *testSource) runRepeatably(ctx context.Context, name string, a *allowance) (outcome, error) {
+// runRepeatably is like runTest, but runs the test controlled where the binary allows it. If that may have made the
+// test fail, it runs the test again with the real sources, and takes the second run if that passes or makes more calls.
+func (s *testSource) runRepeatably(ctx context.Context, name string, a *budget) (outcome, error) {
 	runReal := func() (outcome, error) {
 		o, err := s.runTest(ctx, name, a)
 		o.mayVary = true
@@ -31,21 +36,25 @@ func (s *testSource) runRepeatably(ctx context.Context, name string, a *allowanc
 		return controlled, err
 	}
 
-	// The first run must not take the time of other tests. It has occupied one of the places for tests.
-	a.extra.Add(int64(controlled.elapsed / concurrency))
+	// The first run must not cost other tests their time. It has occupied one of the concurrent slots.
+	a.extension.Add(int64(controlled.elapsed / concurrency))
 	second, err := runReal()
 	if err != nil || second.problem == "" || len(second.allCalls()) > len(controlled.allCalls()) {
 		return second, err
 	}
-	controlled.mayVary = controlled.mayVary || !controlled.hasCallsOf(second) // next time, that run may get further
+
+	// If the two runs differ, the real one may get further next time, and be chosen.
+	controlled.mayVary = controlled.mayVary || !controlled.hasCallsOf(second)
 	return controlled, nil
 }
 
-// mayNeedRealSources reports whether the control may be why a test has not passed, for example if that needs today's
-// date. A test that hangs for that reason keeps reading the clock, which the runtime then reports as varying.
+// mayNeedRealSources reports whether a controlled run may have failed because it was controlled, for example if the
+// test needs today's date. A test that hangs for that reason keeps reading the clock, which the patched runtime reports
+// as varying.
 func (o *outcome) mayNeedRealSources() bool { return o.hasFailed || (o.wasKilled && o.mayVary) }
 
-func (s *testSource) runControlled(ctx context.Context, name string, a *allowance) (outcome, error) {
+// runControlled is runTest with a fixed clock, fixed random numbers and a fixed map order.
+func (s *testSource) runControlled(ctx context.Context, name string, a *budget) (outcome, error) {
 	controlled := *s
 	controlled.process.Env = []string{stdlib.RecordedTestVariable + "=" + name}
 
@@ -67,7 +76,8 @@ func (r *recorder) noteVariation(ctx context.Context, s *testSource, outcomes []
 		return nil
 	}
 
-	// Most packages also have tests of other code. But one that was killed may get as far as a call next time.
+	// Ignore the tests without calls: most packages also test other code. But a test that was killed may get as far as
+	// a call next time.
 	outcomes = slices.DeleteFunc(outcomes, func(o outcome) bool { return !o.wasKilled && len(o.allCalls()) == 0 })
 	mayVary := func(o outcome) bool { return o.mayVary || o.wasKilled }
 	r.MayVary = r.MayVary || r.Unstarted > 0 || slices.ContainsFunc(outcomes, mayVary)
@@ -87,7 +97,7 @@ func (s *testSource) repeatQuickest(ctx context.Context, outcomes []outcome) (di
 		if first.elapsed > time.Until(end) {
 			break
 		}
-		second, err := s.runControlled(ctx, first.name, &allowance{until: time.Now().Add(packageTime)})
+		second, err := s.runControlled(ctx, first.name, &budget{deadline: time.Now().Add(maxTestingTime)})
 		if err != nil || second.mayVary || !second.hasCallsOf(first) {
 			return true, err
 		}

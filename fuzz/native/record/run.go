@@ -19,17 +19,24 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 )
 
+// This file runs the tests of a binary in the sandbox, each in its own process, within limits of time and memory.
+
 const (
-	// A process is killed after testTime, and no further one of a package begins after packageTime.
-	testTime, packageTime = 5 * time.Second, time.Minute
-	// leastTime lets even a short search learn from hundreds of quick tests.
-	leastTime = 10 * time.Second
+	// testTimeout is the time after which a test's process is killed.
+	testTimeout = 5 * time.Second
+	// maxTestingTime is the time after which no further test of a package begins.
+	maxTestingTime = time.Minute
+	// minTestingTime is the least time for the tests of all packages together. It lets even a short search learn from
+	// hundreds of quick tests.
+	minTestingTime = 10 * time.Second
 	// concurrency is the number of tests at a time. Slow tests mostly wait, so it does not depend on the CPUs.
 	concurrency = 4
-	// maxReadBytes limits the logs of one package, which are in memory until choose has run.
+	// maxReadBytes limits the logs of one package, which all stay in memory until the recording is complete.
 	maxReadBytes = 64 << 20
-	// maxProcesses limits those of one test, and maxSkipBytes their argument, which the kernel limits too.
-	maxProcesses, maxSkipBytes = 8, 64 << 10
+	// maxProcesses limits the processes of one test function (see runTest).
+	maxProcesses = 8
+	// maxSkipBytes limits the argument of -test.skip, which the kernel limits too.
+	maxSkipBytes = 64 << 10
 )
 
 // process is a run of the test binary that has ended.
@@ -38,6 +45,7 @@ type process struct {
 	output []byte
 }
 
+// run runs the test binary once in the sandbox, with the given arguments.
 func (s *testSource) run(ctx context.Context, args ...string) (p process, err error) {
 	if _, missing := os.Stat(s.build.Binary); missing != nil { // no test file is left
 		p.Succeeded = true
@@ -54,7 +62,7 @@ func (s *testSource) run(ctx context.Context, args ...string) (p process, err er
 
 // runSerially runs one subtest at a time, so that the output shows which was running when the process ended.
 //
-// A suite with its own parallelism, such as Ginkgo's, refuses the flag for that by name, and runs again without it.
+// A suite with its own parallelism, such as Ginkgo's, refuses -test.parallel, so it runs again without that flag.
 // GOMAXPROCS=1 would need no flag, but would change the setup of all tests.
 func (s *testSource) runSerially(ctx context.Context, args ...string) (process, error) {
 	p, err := s.run(ctx, append(slices.Clip(args), "-test.parallel=1")...)
@@ -64,14 +72,14 @@ func (s *testSource) runSerially(ctx context.Context, args ...string) (process, 
 	return s.run(ctx, args...)
 }
 
-// moduleProcess returns testSource.process for the tests in dir, whose calls are for the module of p. searchArg is
-// Settings.Init.
+// moduleProcess returns testSource.process for the tests in dir, when the recording is for a search of p as a module.
+// searchArg is Settings.Init.
 func moduleProcess(p *gobuild.Package, dir string, searchArg []byte) native.Process {
 	logBytes := int64(wire.MaxLogBytes)
 	if p.FSM != nil {
 		logBytes = logtap.MaxLogBytes
 	}
-	return native.Process{Timeout: testTime,
+	return native.Process{Timeout: testTimeout,
 		Inputs: map[string][]byte{tap.DirFile: []byte(dir), tap.InitFile: searchArg},
 		Outputs: map[string]int64{wire.LogFile: logBytes, tap.CutFile: 1, tap.OtherArgsFile: 1,
 			tap.ConcurrentFile: 1}}
@@ -80,10 +88,11 @@ func moduleProcess(p *gobuild.Package, dir string, searchArg []byte) native.Proc
 var (
 	// testName matches a line of -test.list, but no benchmark. A fuzz test runs its seed corpus.
 	testName = regexp.MustCompile(`(?m)^(Test|Example|Fuzz)[\pL\pN_]*$`)
-	// testEvent and lastLine match lines of -test.v.
+	// testEvent matches a line of -test.v about a subtest.
 	testEvent = regexp.MustCompile(`=== (RUN|PAUSE|CONT) +(\S+/\S+)\n`)
-	lastLine  = regexp.MustCompile(`(?m)^(PASS|FAIL)$`)
-	// parallelFlag matches a mention of that flag, but not the name of a subtest such as "put-parallel".
+	// lastLine matches the line with which a test binary ends normally.
+	lastLine = regexp.MustCompile(`(?m)^(PASS|FAIL)$`)
+	// parallelFlag matches a mention of -test.parallel, but not the name of a subtest such as "put-parallel".
 	parallelFlag = regexp.MustCompile(`\B-parallel\b|\btest\.parallel\b`)
 )
 
@@ -99,7 +108,7 @@ func (p process) subtests() (names []string) {
 	for _, event := range testEvent.FindAllStringSubmatch(string(p.output), -1) {
 		name := event[2]
 		if n := len(names); n > 0 && strings.HasPrefix(name+"/", names[n-1]+"/") {
-			names = names[:n-1] // its parent, or itself before a pause
+			names = names[:n-1] // drop its parent, or its own event from before a pause
 		}
 		if event[1] != "PAUSE" {
 			names = append(names, name)
@@ -112,58 +121,62 @@ func (p process) subtests() (names []string) {
 // as the search, since a script that sets its duration expects an end.
 func testingTime(search time.Duration, packages int) time.Duration {
 	if search == 0 {
-		return packageTime
+		return maxTestingTime
 	}
-	return min(max(search, leastTime)/time.Duration(max(packages, 1)), packageTime)
+	return min(max(search, minTestingTime)/time.Duration(max(packages, 1)), maxTestingTime)
 }
 
-// allowance is what the tests of one package may still use.
-type allowance struct {
-	until time.Time
-	read  atomic.Int64
-	// extra is added to until, in nanoseconds.
-	extra atomic.Int64
+// budget limits the time and the bytes of logs that the tests of one package use together.
+type budget struct {
+	// deadline is the time after which no further process begins.
+	deadline time.Time
+	// bytesRead counts the bytes of the logs so far.
+	bytesRead atomic.Int64
+	// extension is added to deadline, in nanoseconds.
+	extension atomic.Int64
 }
 
-func (a *allowance) isSpent() bool {
-	return a.read.Load() > maxReadBytes || time.Since(a.until) > time.Duration(a.extra.Load())
+func (a *budget) isExhausted() bool {
+	return a.bytesRead.Load() > maxReadBytes || time.Since(a.deadline) > time.Duration(a.extension.Load())
 }
 
-// outcome is that of one test function.
+// outcome is the result of running one test function, which may take several processes.
 type outcome struct {
 	name string
-	// logs has the log of each of its processes.
+	// logs has the log of each process.
 	logs [][]byte
-	// problem ends a sentence about the test, or is "".
+	// problem says why calls may be missing, such as "did not end in time", or is "". It follows the test's name.
 	problem string
-	// hasOtherArgs is set if it has given New other arguments than the search does.
+	// hasOtherArgs is set if the test has given New other arguments than the search does.
 	hasOtherArgs bool
-	// output is the end of what its last process has printed.
+	// output is the end of what the last process has printed.
 	output []byte
-	// wasKilled is set if one of its processes has reached the limit of time or memory, and hasFailed if one has failed
-	// otherwise.
-	wasKilled, hasFailed bool
+	// wasKilled is set if a process has reached its limit of time or memory.
+	wasKilled bool
+	// hasFailed is set if a process has failed in another way.
+	hasFailed bool
 	// mayVary is set if another run may make other calls.
 	mayVary bool
 	elapsed time.Duration
 
-	// These are only for a Suite. needsCopy is set if the test should run again in a copy of its directory, and
-	// collided if it has failed after it found a port in use.
-	needsCopy, collided bool
+	// needsCopy is set if a Suite should run the test again in a writable copy of its directory.
+	needsCopy bool
+	// portInUse is set by a Suite if the test has failed after it found a port in use.
+	portInUse bool
 }
 
 // runAll runs each test in a process of its own, so that none can end another or change its package variables.
 func (r *recorder) runAll(ctx context.Context, s *testSource, names []string) error {
-	a := &allowance{until: time.Now().Add(r.testingTime)}
+	a := &budget{deadline: time.Now().Add(r.testingTime)}
 	outcomes, started := make([]outcome, len(names)), 0
 
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(concurrency)
-	for ; started < len(names) && !a.isSpent() && groupCtx.Err() == nil; started++ {
+	for ; started < len(names) && !a.isExhausted() && groupCtx.Err() == nil; started++ {
 		name, o := names[started], &outcomes[started]
 		group.Go(func() (err error) {
 			*o, err = s.runRepeatably(groupCtx, name, a)
-			o.output = nil // that of all tests could fill the memory
+			o.output = nil // the output of all tests could fill the memory
 			return err
 		})
 	}
@@ -173,11 +186,11 @@ func (r *recorder) runAll(ctx context.Context, s *testSource, names []string) er
 
 	r.Unstarted += len(names) - started
 	if started < len(names) {
-		r.problem("%d of %d tests did not run within the limits", len(names)-started, len(names))
+		r.addProblem("%d of %d tests did not run within the limits", len(names)-started, len(names))
 	}
 	for i, o := range outcomes[:started] {
 		if o.problem != "" {
-			r.problem("%s %s", names[i], o.problem)
+			r.addProblem("%s %s", names[i], o.problem)
 		}
 		if o.hasOtherArgs {
 			r.OtherArgs = append(r.OtherArgs, names[i])
@@ -185,7 +198,7 @@ func (r *recorder) runAll(ctx context.Context, s *testSource, names []string) er
 		if r.isFSM {
 			r.addEntries(o.logs)
 		} else {
-			r.add(names[i], o.calls()...)
+			r.addCalls(names[i], o.calls()...)
 		}
 	}
 	return r.noteVariation(ctx, s, outcomes[:started])
@@ -209,8 +222,9 @@ func (r *recorder) addEntries(logs [][]byte) {
 	}
 }
 
-// runTest runs one test function. That may be a whole suite, so if a subtest ends the process, it runs the others again.
-func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o outcome, _ error) {
+// runTest runs one test function. That may be a whole suite of subtests. So if a subtest ends the process, runTest
+// starts another process that skips this subtest, and so reaches the later ones.
+func (s *testSource) runTest(ctx context.Context, name string, a *budget) (o outcome, _ error) {
 	o.name = name
 	skip := ""
 	for {
@@ -218,7 +232,7 @@ func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o 
 		if err != nil {
 			return o, err
 		}
-		a.read.Add(int64(len(p.Files[wire.LogFile])))
+		a.bytesRead.Add(int64(len(p.Files[wire.LogFile])))
 		o.logs = append(o.logs, p.Files[wire.LogFile])
 		o.output = p.output
 		o.needsCopy = o.needsCopy || p.NeedsCopy
@@ -238,12 +252,14 @@ func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o 
 			o.problem = cmp.Or(o.problem, "makes more calls than are kept")
 		}
 
+		// Another process helps only if this one has ended in the middle of a subtest.
 		subtests := p.subtests()
 		if lastLine.Match(p.output) || len(subtests) == 0 {
 			return o, nil
 		}
 
-		// Later subtests may build on earlier ones. But those must go too if they reach a limit together.
+		// Skip only the last subtest, since later subtests may build on the earlier ones. But if a repeated process
+		// reaches a limit, the earlier subtests use it up together, and are skipped too.
 		if reachedAgain := len(o.logs) > 1 && (p.TimedOut || isCut); !reachedAgain {
 			subtests = subtests[len(subtests)-1:]
 		}
@@ -251,10 +267,11 @@ func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o 
 			pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(subtest), "/", "$/^") + "$"
 			skip = strings.TrimPrefix(skip+"|"+pattern, "|")
 		}
+
 		if len(o.logs) == maxProcesses || len(skip) > maxSkipBytes {
 			return o, nil
 		}
-		if a.isSpent() {
+		if a.isExhausted() {
 			o.mayVary = true
 			return o, nil
 		}

@@ -9,11 +9,18 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
 )
 
-// maxCalls and maxBytes limit a Recording.
-const maxCalls, maxBytes = 10_000, 8 << 20
+// This file turns the logs of package tap into the sequences of a Recording: one for each instance of the program that
+// a test has created, without duplicates, and within limits.
 
-// add splits the logs of one test's processes into sequences.
-func (r *recorder) add(test string, logs ...[]wire.Call) {
+const (
+	// maxCalls limits the calls or entries of a Recording.
+	maxCalls = 10_000
+	// maxBytes limits the total size of their arguments and replies.
+	maxBytes = 8 << 20
+)
+
+// addCalls adds the sequences in the logs of one test's processes.
+func (r *recorder) addCalls(test string, logs ...[]wire.Call) {
 	var sequences [][]wire.Call
 	unfit := false
 	for _, log := range logs {
@@ -21,21 +28,22 @@ func (r *recorder) add(test string, logs ...[]wire.Call) {
 			r.Called[c.Method] = r.Called[c.Method] || !c.Failed
 			unfit = unfit || c.Unfit
 		}
-		sequences = append(sequences, split(log)...)
+		sequences = append(sequences, splitByInstance(log)...)
 	}
 
 	if unfit {
-		r.problem("%s has an argument that is over 16 KiB or that no message can carry, such as invalid UTF-8 or "+
+		r.addProblem("%s has an argument that is over 16 KiB or that no message can carry, such as invalid UTF-8 or "+
 			"a value with only an unmarshaler", test)
 	}
 	if len(sequences) > 0 {
 		r.Tests++
-		r.logs = append(r.logs, sequences)
+		r.sequencesByTest = append(r.sequencesByTest, sequences)
 	}
 }
 
-// split returns the calls on each state.
-func split(log []wire.Call) (sequences [][]wire.Call) {
+// splitByInstance returns a sequence for each instance in a log. It drops the calls whose argument no message can
+// carry.
+func splitByInstance(log []wire.Call) (sequences [][]wire.Call) {
 	index := map[int]int{}
 	for _, c := range log {
 		if c.Unfit {
@@ -56,8 +64,8 @@ func split(log []wire.Call) (sequences [][]wire.Call) {
 	return sequences
 }
 
-// useOneClock puts all calls on the injected clock, if any has read it. The other calls get its previous reading, or
-// else its first.
+// useOneClock gives all calls times from the test's injected clock, if any call has read that clock. A call that has
+// not read it gets the previous reading, or else the first.
 func useOneClock(calls []wire.Call) {
 	last := slices.IndexFunc(calls, func(c wire.Call) bool { return c.Injected })
 	for i := 0; last >= 0 && i < len(calls); i++ {
@@ -68,14 +76,15 @@ func useOneClock(calls []wire.Call) {
 	}
 }
 
-// choose fills in Recording.Sequences. The tests take turns, so that a property test cannot crowd out the others.
-func (r *recorder) choose() {
+// selectSequences fills in Recording.Sequences, without duplicates. It takes one sequence from each test in turn, so
+// that a property test with thousands of them cannot crowd out the others.
+func (r *recorder) selectSequences() {
 	seen := map[[sha256.Size]byte]bool{}
 	var calls, bytes, dropped int
 
-	for len(r.logs) > 0 {
-		for i, log := range r.logs {
-			r.logs[i] = log[1:]
+	for len(r.sequencesByTest) > 0 {
+		for i, log := range r.sequencesByTest {
+			r.sequencesByTest[i] = log[1:]
 			sequence := log[0]
 			key, size := summarize(sequence)
 
@@ -90,15 +99,16 @@ func (r *recorder) choose() {
 				r.Sequences = append(r.Sequences, sequence)
 			}
 		}
-		r.logs = slices.DeleteFunc(r.logs, func(log [][]wire.Call) bool { return len(log) == 0 })
+		r.sequencesByTest = slices.DeleteFunc(r.sequencesByTest, func(log [][]wire.Call) bool { return len(log) == 0 })
 	}
 
 	if dropped > 0 {
-		r.problem("%d more calls did not fit into the recording", dropped)
+		r.addProblem("%d more calls did not fit into the recording", dropped)
 	}
 }
 
-// summarize returns a hash of the calls and their outcomes, and the size of their messages.
+// summarize returns a key that is the same for duplicate sequences, and the size of the messages in bytes. The key
+// covers each call's method, argument, success, and time since the first call in whole seconds.
 func summarize(calls []wire.Call) (key [sha256.Size]byte, size int) {
 	h := sha256.New()
 	for _, c := range calls {

@@ -18,14 +18,18 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
+// This file builds the test binary for the native judge. The package is a server, whose tests may use sockets and
+// disks. The same binary records the entries that its tests apply, and serves the machine to the judge.
+
 const (
-	// serverTestTime is testTime for a server, whose tests wait for elections.
-	serverTestTime = 30 * time.Second
+	// serverTestTimeout replaces testTimeout for a server, whose tests wait for elections.
+	serverTestTimeout = 30 * time.Second
 	// recordVariable is the environment variable without which a Binary logs nothing.
 	recordVariable = "LOCKSTEP_RECORD_ENTRIES"
 )
 
-// serverSetup is the setup of package logtap in a Binary. A test's child process must not overwrite the log.
+// serverSetup is the body of logtap's init function in a Binary. It unsets recordVariable, so that a test's child
+// process does not overwrite the log.
 var serverSetup = fmt.Sprintf(`
 	if log := os.TempDir() + "/" + %q; os.Getenv(%q) != "" {
 		create = func() (*os.File, error) { return os.Create(log) }
@@ -35,9 +39,11 @@ var serverSetup = fmt.Sprintf(`
 
 // Applied has the entries that a raft.FSM has applied, for the native judge.
 type Applied struct {
-	// Logs has those of one type of machine. Stale has those of earlier versions, and of tests beyond the limits.
-	Logs, Stale []Log
-	// NeedsRefresh is set by Suite.Kept if tests that a pass waits for have yet to run.
+	// Logs has the logs of the tests within the limits, or of a Command. All are of one type of machine.
+	Logs []Log
+	// Stale has the logs of earlier versions of the tests, and of tests beyond the limits.
+	Stale []Log
+	// NeedsRefresh is set by Suite.Kept if the search must wait for Suite.Refresh before it can pass.
 	NeedsRefresh bool
 	// Tests counts the test functions that have applied entries.
 	Tests int
@@ -47,9 +53,9 @@ type Applied struct {
 	Failure error
 }
 
-// choose returns the entries of the first of the tapped machines that has any. Those of the others are mostly the same
-// again, or have another format.
-func (t *Taps) choose(e *entryLogs) *Applied {
+// selectMachine returns the logs of one type of machine: the first in t.Methods that has any. The entries of the other
+// types are mostly the same again, as when one machine wraps another, or have another format.
+func (t *Taps) selectMachine(e *entryLogs) *Applied {
 	label := ordered.Find(t.Methods, func(tap Tap) bool {
 		return slices.ContainsFunc(e.logs, func(log Log) bool { return log.Machine == tap.Label })
 	}).Label
@@ -61,7 +67,7 @@ func (t *Taps) choose(e *entryLogs) *Applied {
 	}
 
 	applied := &Applied{Tests: len(tests)}
-	applied.Logs, applied.Problems = e.choose()
+	applied.Logs, applied.Problems = e.selectLogs()
 	if len(tests) > 0 && label != t.Methods[0].Label {
 		applied.Problems = append(applied.Problems, fmt.Sprintf("the entries are those of %s, since %s got none", label,
 			t.Methods[0].Label))
@@ -71,9 +77,9 @@ func (t *Taps) choose(e *entryLogs) *Applied {
 
 // Binary is the test binary of a server's package.
 type Binary struct {
-	// Tests has the names of its tests. A caller may remove those that are not to be recorded.
+	// Tests has the names of the test functions. A caller may remove those that are not to be recorded.
 	Tests []string
-	// Problems are clauses about the parts of the tests that it lacks.
+	// Problems are clauses about the parts of the tests that the binary lacks.
 	Problems []string
 	// Unavailable wraps sandbox.ErrUnavailable if the binary could not be tried, and is otherwise nil.
 	Unavailable error
@@ -82,9 +88,9 @@ type Binary struct {
 	source *testSource
 }
 
-// Compile builds the tests that b describes, with the taps. It leaves out what does not compile or keeps the binary
-// from starting. If needed is not nil, it fails where it would leave out a match of that, or the binary does not start.
-// Errors of the compiler are a gobuild.CompileError.
+// Compile builds the tests that b describes, with the taps. It leaves out declarations that do not compile, or that
+// keep the binary from starting. If needed is not nil, Compile fails rather than leave out a declaration that matches
+// needed, and fails if the binary does not start. An error of the compiler is a gobuild.CompileError.
 func (t *Taps) Compile(ctx context.Context, c *gobuild.Compiler, b gobuild.TestBuild,
 	needed *regexp.Regexp) (*Binary, error) {
 	tapped, err := t.files(serverSetup, func(path string) ([]byte, error) {
@@ -100,7 +106,7 @@ func (t *Taps) Compile(ctx context.Context, c *gobuild.Compiler, b gobuild.TestB
 	maps.Copy(b.Files, tapped)
 
 	s := &testSource{compiler: c, build: b, needed: needed, process: native.Process{ServerDir: b.Dir,
-		Env: []string{recordVariable + "=1"}, Timeout: serverTestTime,
+		Env: []string{recordVariable + "=1"}, Timeout: serverTestTimeout,
 		Outputs: map[string]int64{wire.LogFile: logtap.MaxLogBytes}}}
 	var r recorder
 	names, err := r.prepare(ctx, s)
@@ -124,7 +130,8 @@ func lastLines(output []byte) []byte {
 	return bytes.TrimSpace(bytes.Join(lines[max(len(lines)-shown, 0):], nil))
 }
 
-// problemClauses returns a clause for each of the commonest problems, given the tests that have it.
+// problemClauses returns a clause for each of the most common problems, and one that counts the rest. byProblem lists
+// the tests that have each problem.
 func problemClauses(byProblem map[string][]string) (clauses []string) {
 	const shown = 4
 	problems := slices.Sorted(maps.Keys(byProblem))

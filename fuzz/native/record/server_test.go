@@ -11,14 +11,14 @@ func TestEntriesAreThoseOfOneMachine(t *testing.T) {
 
 	var e entryLogs
 	e.add("TestA", []byte(inner+outer))
-	if got := taps.choose(&e); len(got.Logs) != 1 || got.Logs[0].Machine != "a.outer" || got.Problems != nil {
+	if got := taps.selectMachine(&e); len(got.Logs) != 1 || got.Logs[0].Machine != "a.outer" || got.Problems != nil {
 		t.Errorf("with entries of both, got %+v", got)
 	}
 
 	e = entryLogs{}
 	e.add("TestA", []byte(inner))
 	want := []string{"the entries are those of a.inner, since a.outer got none"}
-	if got := taps.choose(&e); len(got.Logs) != 1 || !slices.Equal(got.Problems, want) {
+	if got := taps.selectMachine(&e); len(got.Logs) != 1 || !slices.Equal(got.Problems, want) {
 		t.Errorf("with entries of the inner machine, got %+v", got)
 	}
 }

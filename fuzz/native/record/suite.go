@@ -11,30 +11,40 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
-// ErrPortInUse is the error of Suite.Refresh if the search's machine may have taken a port from a test.
+// ErrPortInUse is the error of Suite.Refresh if a test has found its port in use, which the concurrent search's machine
+// may have caused.
 var ErrPortInUse = errors.New("a test has found its port in use")
 
 // Options control a recording of a Suite.
 type Options struct {
 	// Jobs is the number of tests that run at a time.
 	Jobs int
-	// Output receives what they print, and Progress is called after each. Both may be nil, and one runs at a time.
-	Output   io.Writer
+	// Output receives what the tests print. It may be nil.
+	Output io.Writer
+	// Progress is called after each test. It may be nil. Calls of Progress and writes to Output never overlap.
 	Progress func(done, all int)
 	// Search is the duration of the concurrent search, for Suite.Refresh.
 	Search time.Duration
 }
 
-// Suite records one version of a package's tests, each in a process of its own, and keeps them in the user's cache.
+// Suite records the entries that one version of a server's tests apply, and keeps them in the user's cache. Each test
+// runs in a process of its own. A recording has two limits, after which no further test begins: about a minute of time,
+// and maxReadBytes of logs.
+//
+// A repeatable search waits for Record. A timed search starts at once with Kept, and meanwhile calls Refresh and then
+// RecordLate.
 type Suite struct {
 	taps *Taps
 	// names has the tests in the order in which they run.
 	names []string
-	run   func(context.Context, attempt, *allowance) (outcome, error)
+	// run runs one test. The tests of this package replace it.
+	run func(context.Context, attempt, *budget) (outcome, error)
 
 	cache *usercache.Cache
-	// key names the recording of this version. The entry latestKey has the key that was saved last for the package.
-	key, latestKey string
+	// key is the cache key of this version's recording.
+	key string
+	// latestKey is the cache key of a pointer: its value is the key that was saved last for the package.
+	latestKey string
 }
 
 // Suite returns the tests of b, with testdata as it is now.
@@ -44,7 +54,8 @@ func (b *Binary) Suite() *Suite {
 	return s
 }
 
-// Record returns the entries of the tests that begin within a minute. The cache only saves it time.
+// Record returns the entries of the tests that begin within a minute. It uses the cache only if that gives the result
+// of an empty cache.
 func (s *Suite) Record(ctx context.Context, o Options) (*Applied, error) {
 	k, _ := s.load()
 	if !k.IsCold {
@@ -52,7 +63,7 @@ func (s *Suite) Record(ctx context.Context, o Options) (*Applied, error) {
 			return nil, err
 		}
 	}
-	return s.applied(k, due), nil
+	return s.applied(k, statusInLimits), nil
 }
 
 // Kept returns all entries in the cache, or nil if the package was never recorded. It runs no test.
@@ -61,7 +72,7 @@ func (s *Suite) Kept() *Applied {
 	if !found {
 		return nil
 	}
-	applied := s.applied(k, due, extra, stale)
+	applied := s.applied(k, statusInLimits, statusBeyondLimits, statusStale)
 	applied.NeedsRefresh = !k.IsComplete
 	return applied
 }
@@ -71,17 +82,18 @@ func (s *Suite) Kept() *Applied {
 func (s *Suite) Refresh(ctx context.Context, o Options) (*Applied, error) {
 	k, _ := s.load()
 	if !k.IsComplete {
-		r := s.newRun(k, o, max(o.Search, packageTime))
+		r := s.newRun(k, o, max(o.Search, maxTestingTime))
 		r.resume()
 		if err := r.record(ctx); err != nil {
 			return nil, err
 		}
 	}
-	return s.applied(k, due, extra, stale), nil
+	return s.applied(k, statusInLimits, statusBeyondLimits, statusStale), nil
 }
 
 // RecordLate runs the tests that a complete recording has left out, one at a time, until ctx ends. Their entries only
-// go to the cache. They take turns across searches, so one that outlasts each search does not block the others.
+// go to the cache, for later searches. The test that was started longest ago goes first, so a test that outlasts every
+// search does not block the others.
 func (s *Suite) RecordLate(ctx context.Context) {
 	k, _ := s.load()
 	names := slices.DeleteFunc(slices.Clone(s.names), func(name string) bool { return k.Tests[name].isFresh() })
@@ -106,18 +118,19 @@ func (s *Suite) RecordLate(ctx context.Context) {
 
 		// After an error the test still counts as left out, which the verdict says.
 		r := s.newRun(k, Options{}, 0)
-		err := r.runRounds(ctx, []string{name})
-		if o, ran := r.outcomes[name]; err == nil && ran && !o.collided {
-			k.set(name, extra, o)
+		err := r.runWithRetries(ctx, []string{name})
+		if o, ran := r.outcomes[name]; err == nil && ran && !o.portInUse {
+			k.set(name, statusBeyondLimits, o)
 			size += logBytes(o.logs)
 		}
 	}
 	s.save(k)
 }
 
-// applied returns the entries of the tests with the given statuses, of which due is the first. Each has its own limits,
-// so that further tests never displace an entry of the due ones.
-func (s *Suite) applied(k *kept, statuses ...status) *Applied {
+// applied returns the entries of the tests with the given statuses. The first status must be statusInLimits, whose logs
+// become Applied.Logs; all others become Applied.Stale. The limits on entries apply to each status separately, so that
+// further tests never displace an entry of Applied.Logs.
+func (s *Suite) applied(k *cachedRecording, statuses ...testStatus) *Applied {
 	all, byProblem, left := &Applied{}, map[string][]string{}, len(s.names)
 	for _, status := range statuses {
 		entries := &entryLogs{isNative: true}
@@ -137,10 +150,10 @@ func (s *Suite) applied(k *kept, statuses ...status) *Applied {
 
 		isOfOtherMachine := func(log Log) bool { return all.Logs != nil && log.Machine != all.Logs[0].Machine }
 		entries.logs = slices.DeleteFunc(entries.logs, isOfOtherMachine)
-		part := s.taps.choose(entries)
+		part := s.taps.selectMachine(entries)
 
 		// A search is undecided unless it judges half of Logs, so those must not grow from one search to the next.
-		if status == due {
+		if status == statusInLimits {
 			all = part
 		} else {
 			all.Stale = append(all.Stale, part.Logs...)

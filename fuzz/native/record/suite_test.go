@@ -38,7 +38,7 @@ func afterEdit(t *testing.T, test func(context.Context, *fakeSuite)) {
 	})
 }
 
-func (f *fakeSuite) runTest(ctx context.Context, at attempt, _ *allowance) (outcome, error) {
+func (f *fakeSuite) runTest(ctx context.Context, at attempt, _ *budget) (outcome, error) {
 	f.ran += at.name
 	select {
 	case <-ctx.Done():
@@ -156,7 +156,7 @@ func TestFailuresThatASearchMayCause(t *testing.T) {
 		f.want("ran=ABCA fresh=ABC stale= [2 of 5 left]")(f.Refresh(ctx, Options{}))
 
 		f.key = "third"
-		f.alter = func(_ attempt, o *outcome) { *o = outcome{problem: "failed", collided: true} }
+		f.alter = func(_ attempt, o *outcome) { *o = outcome{problem: "failed", portInUse: true} }
 		if _, err := f.Refresh(ctx, Options{}); !errors.Is(err, ErrPortInUse) || !f.Kept().NeedsRefresh {
 			f.t.Errorf("with a port in use, got the error %v and kept %+v", err, f.Kept())
 		}
@@ -181,13 +181,13 @@ func TestSearchTakesThePortOfATestThatWasFixed(t *testing.T) {
 		f.names = []string{"A"}
 		// A test that collides without a search too must not make each search run twice.
 		for collidedBefore, want := range map[bool]error{false: ErrPortInUse, true: nil} {
-			f.alter = func(_ attempt, o *outcome) { *o = outcome{problem: "failed", collided: collidedBefore} }
+			f.alter = func(_ attempt, o *outcome) { *o = outcome{problem: "failed", portInUse: collidedBefore} }
 			if _, err := f.Record(ctx, Options{}); err != nil {
 				f.t.Fatal(err)
 			}
 
 			f.key += "-edited"
-			f.alter = func(_ attempt, o *outcome) { *o = outcome{problem: "failed", collided: true} }
+			f.alter = func(_ attempt, o *outcome) { *o = outcome{problem: "failed", portInUse: true} }
 			if _, err := f.Refresh(ctx, Options{}); !errors.Is(err, want) {
 				f.t.Errorf("got the error %v, want %v", err, want)
 			}
@@ -198,7 +198,7 @@ func TestSearchTakesThePortOfATestThatWasFixed(t *testing.T) {
 func TestRecordDoesNotReuseATestThatGotMoreTime(t *testing.T) {
 	afterEdit(t, func(ctx context.Context, f *fakeSuite) {
 		f.names = []string{"A"}
-		f.each = serverTestTime + time.Second
+		f.each = serverTestTimeout + time.Second
 		f.want("ran=A fresh=A stale= []")(f.Refresh(ctx, Options{}))
 		f.want("ran=A fresh=A stale= []")(f.Record(ctx, Options{}))
 	})

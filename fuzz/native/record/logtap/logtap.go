@@ -14,51 +14,67 @@ import (
 )
 
 const (
-	// MaxEntryBytes limits the data of an entry. Tests send huge ones on purpose, which would take all of a search.
+	// MaxEntryBytes limits the data of an entry. Tests send huge entries on purpose, which would take all of a search.
+	MaxEntryBytes = 16 << 10
 	// MaxNativeEntryBytes is the limit for the native judge. It is above the size at which servers split a command.
-	MaxEntryBytes, MaxNativeEntryBytes = 16 << 10, 1 << 20
-	// MaxEntries limits the entries of one machine, and MaxLogBytes the log of one process.
-	MaxEntries, MaxLogBytes = 1000, 16 << 20
+	MaxNativeEntryBytes = 1 << 20
+	// MaxEntries limits the entries of one machine.
+	MaxEntries = 1000
+	// MaxLogBytes limits the log of one process.
+	MaxLogBytes = 16 << 20
 )
 
-// Line is a line of the log, in JSON.
+// Line describes one entry that a raft.FSM has applied. The log of a process has one Line on each line, in JSON.
 type Line struct {
-	// Machine numbers the machines of one process.
+	// Machine is the number of the raft.FSM instance within the process.
 	Machine int
 	Index   uint64
 	Data    []byte
-	// These are only set for the native judge. Label is the argument of Enter.
+	// Label, Term, Extensions and Time are only set for the native judge. Label is the argument of Enter.
 	Label      string    `json:",omitempty"`
 	Term       uint64    `json:",omitempty"`
 	Extensions []byte    `json:",omitempty"`
 	Time       time.Time `json:",omitzero"`
-	// Oversized is set in place of Data. Cut is set in place of an entry, and all later ones of the machine.
-	Oversized, Cut bool `json:",omitempty"`
+	// Oversized is set, and Data left out, if the entry is too large.
+	Oversized bool `json:",omitempty"`
+	// Cut is set if a limit leaves out this entry, and all later entries of the machine.
+	Cut bool `json:",omitempty"`
 }
 
-// create creates the log. A generated file sets it, unless the process is to log nothing.
+// create creates the log file. A file that package record generates sets it. It is nil if the process is to log
+// nothing.
 var create func() (*os.File, error)
 
 // machine is one instance of the raft.FSM.
 type machine struct {
-	label           string
-	number, entries int
+	// label is the argument of Enter.
+	label string
+	// number is Line.Machine.
+	number int
+	// entries counts the commands that the machine has got, up to MaxEntries+1.
+	entries int
 }
 
-// labeled is a key that tells a machine from one that it wraps, although both have one address or one goroutine.
+// labeled is a map key that includes the label of a machine's type. A machine and another that it wraps may have the
+// same address and run on the same goroutine, but their labels differ.
 type labeled[T comparable] struct {
 	label string
 	value T
 }
 
 var (
-	mu      sync.Mutex
-	log     *os.File
+	// mu guards the variables below.
+	mu sync.Mutex
+	// log is nil until the first line is written.
+	log *os.File
+	// written counts the bytes in log.
 	written int
-	ended   bool
-	// A weak pointer differs from that to an earlier object at the same address.
+	// ended is set once log is full, or a write has failed.
+	ended bool
+	// machines has each machine, by its address. A weak pointer does not keep the machine alive, and differs from a
+	// weak pointer to an earlier object at the same address.
 	machines = map[labeled[weak.Pointer[byte]]]*machine{}
-	// running has the outermost call of each goroutine.
+	// running has the outermost call of each goroutine, by the goroutine's ID.
 	running = map[labeled[string]]call{}
 )
 
@@ -81,7 +97,7 @@ func Enter(label string, receiver, argument any) (leave func()) {
 	mu.Lock()
 	defer mu.Unlock()
 
-	// The two methods may call each other, and a replay repeats those calls.
+	// Apply and ApplyBatch may call each other. Only the outer call is logged, since its replay repeats the inner one.
 	if _, nested := running[goroutine]; nested || ended {
 		return func() {}
 	}
@@ -104,7 +120,8 @@ func Enter(label string, receiver, argument any) (leave func()) {
 	}
 }
 
-// isInBatch reports whether a running ApplyBatch has logged the entry. It may call Apply from other goroutines.
+// isInBatch reports whether a running ApplyBatch has already logged the entry. ApplyBatch may call Apply from other
+// goroutines, where the call does not look nested.
 func (m *machine) isInBatch(entry reflect.Value) bool {
 	for _, c := range running {
 		if c.machine == m && entry.Kind() == reflect.Pointer && slices.ContainsFunc(c.batch, entry.Equal) {
@@ -152,7 +169,7 @@ func (m *machine) add(entry reflect.Value) {
 	m.entries++
 	line, limit := m.lineOf(entry)
 
-	// In JSON, an entry is less than twice as long.
+	// Stop while the largest entry still fits. JSON makes an entry less than twice as long.
 	ended = written > MaxLogBytes-2*limit
 	switch {
 	case ended || m.entries > MaxEntries:

@@ -7,33 +7,41 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
 )
 
-// InitFile, in the folder of the process, has the search's argument of New. OtherArgsFile there is not empty if a test
-// has made a state with other arguments.
-const InitFile, OtherArgsFile = "lockstep-init", "lockstep-other-args"
+// A search calls New with one fixed argument. If a test passes other arguments, its calls may have other results in the
+// search. This file detects such tests, so that the user can be told.
+
+const (
+	// InitFile, in the folder of the process, has the argument that the search gives New.
+	InitFile = "lockstep-init"
+	// OtherArgsFile, in the same folder, is not empty if a test has created a state with other arguments.
+	OtherArgsFile = "lockstep-other-args"
+)
 
 // searchArg has the contents of InitFile.
 var searchArg []byte
 
-// EnterNew is Enter for New. options points to a final parameter that the search leaves empty, or is nil.
+// EnterNew is like Enter, for the function New. options points to its variadic parameter, which the search leaves
+// empty, or is nil if there is none.
 func EnterNew(options any, args ...any) (leave func(results ...any)) {
-	if isInCall() { // a method's arguments are not the test's
+	if isInCall() { // the program calls New itself, so the arguments are not the test's
 		return Enter(nil, "")
 	}
 	hasOptions := options != nil && reflect.ValueOf(options).Elem().Len() > 0
 
-	// New may change what its arguments point to. An unmarshaler that panics leaves them different.
+	// Compare now, since New may change what its arguments point to. If an unmarshaler panics, the arguments count as
+	// different.
 	isSame := false
-	safely(func() { isSame = !hasOptions && areSearchArgs(valuesAt(args)) })
+	ignorePanic(func() { isSame = !hasOptions && areSearchArgs(valuesAt(args)) })
 	leaveCall := Enter(nil, "")
 
 	return func(results ...any) {
 		leaveCall(results...)
 
-		// A test of New's own checks makes no state that the search would miss.
+		// A call that fails only tests the validation in New. It creates no state that the search would miss.
 		values := valuesAt(results)
 		hasFailed := values[0].IsNil() || len(values) > 1 && !values[1].IsNil()
 		if !isSame && !hasFailed {
-			note(OtherArgsFile)
+			writeMarker(OtherArgsFile)
 		}
 	}
 }
@@ -46,6 +54,7 @@ func isInCall() bool {
 	return running[goroutine] != nil
 }
 
+// areSearchArgs reports whether args equal the arguments that the search gives New.
 func areSearchArgs(args []reflect.Value) bool {
 	used, err := wire.DecodeLike(searchArg, args)
 	if err != nil {

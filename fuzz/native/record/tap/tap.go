@@ -13,34 +13,51 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/native/wire"
 )
 
+// Package record inserts "defer Enter(…)(…)" at the beginning of each method of the user's program. This file logs the
+// argument and the reply of each such call that a test makes, as a wire.Call.
+
 // DirFile, in the folder of the process, has the directory of the package.
 const DirFile = "lockstep-dir"
 
 const (
-	// After maxStateCalls on a state, each of its methods has spareCalls. So the calls after a long loop are logged.
-	maxStateCalls, spareCalls = 300, 10
-	// A process ends after maxCalls that are logged, or maxDropped others. It may run a property test without an end.
-	maxCalls, maxDropped = 2000, 100_000
+	// maxStateCalls is the number of calls on one state that are all logged.
+	maxStateCalls = 300
+	// spareCalls is the number of further calls that are logged for each method of that state, so that the calls after
+	// a long loop are not lost.
+	spareCalls = 10
+	// maxCalls is the number of logged calls after which the process exits. It may run a property test without an end.
+	maxCalls = 2000
+	// maxDropped is the number of calls that were not logged after which the process exits.
+	maxDropped = 100_000
 )
 
 // CutFile, in the folder of the process, is not empty if these limits have left out calls.
 const CutFile = "lockstep-cut"
 
-// ConcurrentFile, in the folder of the process, is not empty if a goroutine that is no test has made a call.
+// ConcurrentFile, in the folder of the process, is not empty if a goroutine other than a test's own has made a call.
 const ConcurrentFile = "lockstep-concurrent"
 
-// tally names the spare calls of one method on a state, or its first calls if method is "".
-type tally struct {
+// quotaKey identifies a quota of calls: the maxStateCalls of a state if method is "", and otherwise the spareCalls of
+// that method on the state.
+type quotaKey struct {
 	instance int
 	method   string
 }
 
 var (
-	mu                    sync.Mutex
-	log                   *os.File
-	calls, dropped, total int
-	tallies               = map[tally]int{}
-	// running has the outermost call of each goroutine. Methods call each other, and a replay repeats those calls.
+	// mu guards the variables below, except that log is set once, by Start.
+	mu  sync.Mutex
+	log *os.File
+	// calls counts the logged calls.
+	calls int
+	// dropped counts the calls that a quota has left out.
+	dropped int
+	// loggedBytes is the size of log.
+	loggedBytes int
+	// quotaUsed counts the calls against each quota.
+	quotaUsed = map[quotaKey]int{}
+	// running has the outermost call of each goroutine, by the goroutine's ID. Methods call each other, but only the
+	// outermost call is logged, since its replay repeats the others.
 	running = map[string]*wire.Call{}
 )
 
@@ -62,8 +79,8 @@ func Start() {
 	}
 }
 
-// Enter begins a call, given pointers to its arguments. The caller defers leave, with pointers to its results.
-// method is "" for a function whose own calls are not the test's, such as New.
+// Enter begins a call, given pointers to its arguments. The caller defers leave, with pointers to its results. method
+// is "" for New and for a property: such a call is not logged, and only hides the calls that it makes itself.
 func Enter(receiver any, method string, args ...any) (leave func(results ...any)) {
 	c, goroutine := &wire.Call{Method: method, Time: time.Now().UnixNano()}, goroutineID()
 	if !begin(goroutine, c, receiver) {
@@ -75,14 +92,14 @@ func Enter(receiver any, method string, args ...any) (leave func(results ...any)
 	}
 
 	fits := false
-	safely(func() { c.Arg, fits = wire.Arguments(method, valuesAt(args)) })
+	ignorePanic(func() { c.Arg, fits = wire.Arguments(method, valuesAt(args)) })
 	c.Unfit = !fits
 
 	return func(results ...any) {
 		c.Panicked = isUnwinding()
 		c.Failed = c.Panicked
 		if method != "" && !c.Panicked {
-			safely(func() {
+			ignorePanic(func() {
 				reply, err := wire.Reply(method, valuesAt(results))
 				c.Reply = reply
 				c.Failed = err != nil
@@ -92,7 +109,7 @@ func Enter(receiver any, method string, args ...any) (leave func(results ...any)
 		mu.Lock()
 		defer mu.Unlock()
 		delete(running, goroutine)
-		if receiver == nil {
+		if receiver == nil { // New has returned a state
 			instanceOf(valuesAt(results)[0])
 		} else if method != "" {
 			write(c)
@@ -112,7 +129,8 @@ func isUnwinding() bool {
 	}
 }
 
-// begin reports whether c is the outermost call of its goroutine.
+// begin registers c as the outermost call of its goroutine, and sets its instance. It returns false if the goroutine is
+// already in a call.
 func begin(goroutine string, c *wire.Call, receiver any) bool {
 	mu.Lock()
 	defer mu.Unlock()
@@ -125,7 +143,8 @@ func begin(goroutine string, c *wire.Call, receiver any) bool {
 	return true
 }
 
-// Clock notes what a replaceable clock has returned, and returns that.
+// Clock returns now, a reading of a clock that the test can replace. The first reading within a call becomes that
+// call's time.
 func Clock(now time.Time) time.Time {
 	goroutine := goroutineID()
 	mu.Lock()
@@ -137,20 +156,20 @@ func Clock(now time.Time) time.Time {
 	return now
 }
 
-// write logs a call at once, since the test may crash or hang later.
+// write logs a call at once, since the test may crash or hang later. It ends the process when the log is full.
 func write(c *wire.Call) {
 	var err error
 	if hasRoom(c) {
 		entry := c.Append(nil)
 		_, err = log.Write(entry)
 		calls++
-		total += len(entry)
+		loggedBytes += len(entry)
 	} else {
 		dropped++
 		noteCut()
 	}
 
-	isFull := calls == maxCalls || dropped == maxDropped || total >= wire.MaxLogBytes
+	isFull := calls == maxCalls || dropped == maxDropped || loggedBytes >= wire.MaxLogBytes
 	if err != nil || isFull {
 		noteCut()
 		os.Exit(0)
@@ -159,22 +178,23 @@ func write(c *wire.Call) {
 
 // hasRoom counts a call, and reports whether it is within the limits of its state.
 func hasRoom(c *wire.Call) bool {
-	key, limit := tally{instance: c.Instance}, maxStateCalls
-	if tallies[key] == limit {
+	key, limit := quotaKey{instance: c.Instance}, maxStateCalls
+	if quotaUsed[key] == limit {
 		key.method, limit = c.Method, spareCalls
 	}
-	tallies[key]++
-	return tallies[key] <= limit
+	quotaUsed[key]++
+	return quotaUsed[key] <= limit
 }
 
 var (
-	noteCut        = sync.OnceFunc(func() { note(CutFile) })
-	noteConcurrent = sync.OnceFunc(func() { note(ConcurrentFile) })
+	noteCut        = sync.OnceFunc(func() { writeMarker(CutFile) })
+	noteConcurrent = sync.OnceFunc(func() { writeMarker(ConcurrentFile) })
 )
 
-// note writes one of the files that say something of the log.
-func note(name string) {
-	_ = os.WriteFile(filepath.Join(filepath.Dir(log.Name()), name), []byte(name), 0o600) // the log would fail too
+// writeMarker creates one of the files that describe the log, such as CutFile. An error is ignored, since writing the
+// log would fail too.
+func writeMarker(name string) {
+	_ = os.WriteFile(filepath.Join(filepath.Dir(log.Name()), name), []byte(name), 0o600)
 }
 
 // isTestGoroutine reports whether this is the main goroutine, or that of a test.
@@ -189,8 +209,9 @@ func isTestGoroutine() bool {
 	}
 }
 
-// safely keeps a panic of the user's MarshalText from the test, which has not called that.
-func safely(encode func()) {
+// ignorePanic calls encode, and recovers from its panic. Encoding may run the user's MarshalText, whose panic must not
+// fail a test that never called it.
+func ignorePanic(encode func()) {
 	defer func() { _ = recover() }()
 	encode()
 }

@@ -28,7 +28,7 @@ func TestPromotedMethodsBelongToTheirState(t *testing.T) {
 }
 
 func TestCallsAfterALongLoopAreKept(t *testing.T) {
-	clear(tallies)
+	clear(quotaUsed)
 	kept := 0
 	for range 1000 {
 		if hasRoom(&wire.Call{Method: "put"}) {
