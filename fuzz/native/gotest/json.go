@@ -17,9 +17,10 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 )
 
-// A test decodes the arguments of a call in JSON as the module does, since only the program's types know their meaning.
+// This file writes the arguments of a call that the failure has sent in JSON. The generated test decodes such an
+// argument as the module does, since only the program's types know its meaning. Plain scalars become literals.
 
-// jsonArguments is arguments for a call in JSON.
+// jsonArguments is like arguments, for a message that is a JSON array.
 func (l *literals) jsonArguments(fn *types.Func, message []byte, withoutOptions bool) string {
 	params := gotypes.Params(fn)
 	hasContext := len(params) < fn.Signature().Params().Len()
@@ -29,7 +30,7 @@ func (l *literals) jsonArguments(fn *types.Func, message []byte, withoutOptions 
 
 	var sent []json.RawMessage
 	if err := json.Unmarshal(message, &sent); err != nil || len(sent) != len(params) {
-		l.check(fmt.Errorf("the arguments of %s are invalid", fn.Name()))
+		l.noteError(fmt.Errorf("the arguments of %s are invalid", fn.Name()))
 		return ""
 	}
 
@@ -51,7 +52,8 @@ func (l *literals) jsonArguments(fn *types.Func, message []byte, withoutOptions 
 	return strings.Join(list, ", ")
 }
 
-// jsonScalar returns a literal or a kept variable for a string, integer or bool without an unmarshaler, and else "".
+// jsonScalar returns a literal for text if t is a string, integer or bool type without an unmarshaler, and otherwise
+// "". If the value came from an earlier reply, it returns the variable that holds the value.
 func (l *literals) jsonScalar(t types.Type, text []byte) string {
 	isPlain := gotypes.IsBasicWith(t, types.IsString|types.IsInteger|types.IsBoolean) && !hasUnmarshaler(t)
 	if !isPlain || string(text) == "null" || gotypes.IsNamed(t, "encoding/json", "Number") {
@@ -62,7 +64,7 @@ func (l *literals) jsonScalar(t types.Type, text []byte) string {
 	if json.Unmarshal(text, &value) == nil {
 		literal = strconv.Quote(value)
 	}
-	for _, k := range l.referred() {
+	for _, k := range l.referredVariables() {
 		if k.Value == value && k.IsInteger == gotypes.IsBasicWith(t, types.IsInteger) {
 			return l.converted(k, t)
 		}
@@ -70,8 +72,9 @@ func (l *literals) jsonScalar(t types.Type, text []byte) string {
 	return literal
 }
 
-// binaryString returns the literal of a string that is not UTF-8, or "" if the JSON has none. A test
-// can decode a larger value only with encoding/json, which would change such a string.
+// binaryString returns a Go literal if text is a JSON string that is not valid UTF-8, and "" if text is valid JSON.
+// Such a string within a larger value is an error: the test could decode that value only with encoding/json, which
+// would change the string.
 func (l *literals) binaryString(t types.Type, text []byte) string {
 	if jsontext.Value(text).IsValid(jsontext.AllowDuplicateNames(true)) {
 		return ""
@@ -81,7 +84,7 @@ func (l *literals) binaryString(t types.Type, text []byte) string {
 	_ = exactjson.Unmarshal(text, &sent) // without a string, the check below fails
 	s, isString := sent.(string)
 	if !isString || !gotypes.IsBasicWith(t, types.IsString) || hasUnmarshaler(t) {
-		l.check(fmt.Errorf("a call in JSON has a %s with a string that is not UTF-8", l.typeText(t)))
+		l.noteError(fmt.Errorf("a call in JSON has a %s with a string that is not UTF-8", l.typeText(t)))
 	}
 	return strconv.Quote(s)
 }
@@ -90,9 +93,9 @@ func hasUnmarshaler(t types.Type) bool {
 	return gotypes.Hook(t, "UnmarshalJSON") != nil || gotypes.Hook(t, "UnmarshalText") != nil
 }
 
-// referred returns the kept variables that the current call refers to.
-func (l *literals) referred() (list []*kept) {
-	for _, k := range l.kept {
+// referredVariables returns the variables whose values the current call takes from earlier replies.
+func (l *literals) referredVariables() (list []*replyVariable) {
+	for _, k := range l.variables {
 		same := func(r ScenarioReference) bool { return r.Value == k.Value && r.Step == k.Step }
 		if slices.ContainsFunc(l.references, same) {
 			list = append(list, k)
@@ -108,11 +111,11 @@ func (l *literals) jsonDecoded(t types.Type, text string) string {
 	case text == "null" && gotypes.HoldsMessage(t):
 		return "nil"
 	case pointer != nil && gotypes.IsMessage(pointer.Elem()):
-		protojson := l.use("google.golang.org/protobuf/encoding/protojson", "protojson")
+		protojson := l.importPackage("google.golang.org/protobuf/encoding/protojson", "protojson")
 		return l.decodedBy(t, fmt.Sprintf("v = new(%s)\nif err := %s.Unmarshal([]byte(%s), v)",
 			l.typeText(pointer.Elem()), protojson, l.jsonSource(text)))
 	case gotypes.HoldsMessage(t):
-		l.check(fmt.Errorf("a call in JSON has a %s", l.typeText(t)))
+		l.noteError(fmt.Errorf("a call in JSON has a %s", l.typeText(t)))
 	}
 	return l.jsonUnmarshaled(t, text)
 }
@@ -123,13 +126,15 @@ func (l *literals) jsonUnmarshaled(t types.Type, text string) string {
 	return l.decodedBy(t, fmt.Sprintf("if err := %s([]byte(%s), &v)", unmarshal, l.jsonSource(text)))
 }
 
-// decodedBy returns an expression of type t. decode sets v, and ends in the header of an if that declares err.
+// decodedBy returns an expression of type t: a call of a function literal that runs decode, and fails the test on an
+// error. decode must set v, and end in the header of an if statement, as in "if err := json.Unmarshal(data, &v)".
 func (l *literals) decodedBy(t types.Type, decode string) string {
 	return fmt.Sprintf("func() (v %s) {\n%s; err != nil {\n%s.Fatal(err)\n}\nreturn v\n}()", l.typeText(t), decode,
 		l.testName)
 }
 
-// jsonSource returns an expression for text, with the kept variables in place of their values.
+// jsonSource returns a string expression for text, in which the values from earlier replies are replaced by their
+// variables.
 func (l *literals) jsonSource(text string) string {
 	source := strconv.Quote(text)
 	if strconv.CanBackquote(text) {
@@ -137,7 +142,7 @@ func (l *literals) jsonSource(text string) string {
 	}
 
 	var pairs []string
-	for _, k := range l.referred() {
+	for _, k := range l.referredVariables() {
 		if strings.Contains(text, k.Value) {
 			pairs = append(pairs, strconv.Quote(k.Value), l.textOf(k))
 		}
@@ -148,18 +153,19 @@ func (l *literals) jsonSource(text string) string {
 	return source
 }
 
-// maxSelectionDepth ends a search through a type that contains itself.
+// maxSelectionDepth limits the nested structs that selectInJSON enters, since a type may contain itself.
 const maxSelectionDepth = 8
 
-// selectInJSON is selectResult for a call in JSON. The path of r ends in the ID of the key under which the value
-// stood, so it selects the only result or field of its kind that has this key.
+// selectInJSON is like selectResult, for a call whose reply was JSON. The path of r then ends in the hash of the
+// value's JSON key. selectInJSON looks for a result or field that has this key and is an integer or a string like the
+// value. It fails unless there is exactly one.
 func selectInJSON(results []types.Type, names []string, r ScenarioReference) (_ selection, ok bool) {
 	var found []selection
 	var visit func(s selection, key string, depth int)
 	visit = func(s selection, key string, depth int) {
 		s.guards = slices.Clip(s.guards) // siblings append to them
 		t := gotypes.WithoutPointer(s.typ)
-		if fields, isStruct := t.Underlying().(*types.Struct); isStruct && !isParsed(t) {
+		if fields, isStruct := t.Underlying().(*types.Struct); isStruct && !isSentAsText(t) {
 			for i := 0; i < fields.NumFields() && depth < maxSelectionDepth; i++ {
 				f, inner := fields.Field(i), s
 				name, _, _ := strings.Cut(reflect.StructTag(fields.Tag(i)).Get("json"), ",")

@@ -13,10 +13,11 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
 )
 
-// The types of a result do not show the inside of a JSON value, such as the keys of a map[string]any. So the value of
-// a reference is looked up in the failure's reply, and the test takes the same path through its own JSON.
+// A later call may need a value from inside a JSON value of a reply, such as an ID in a map[string]any. The Go types of
+// the results do not show where that is. So this file looks the value up in the reply that the failure has recorded,
+// and writes code that follows the same path through the test's own result.
 
-// selectInJSONValue is selectResult for a value within a JSON value of the reply.
+// selectInJSONValue is like selectResult, for a value within a JSON value of reply.
 func (l *literals) selectInJSONValue(fn *types.Func, names []string, reply []byte,
 	r ScenarioReference) (_ selection, ok bool) {
 	results, fails := gotypes.Results(fn)
@@ -44,7 +45,8 @@ func (l *literals) selectInJSONValue(fn *types.Func, names []string, reply []byt
 	return selection{}, false
 }
 
-// findJSONValue looks for the value of r below s, whose own value was sent. A part that cannot be read has none.
+// findJSONValue searches for the value of r in the JSON values at or below s. sent is the value that s had in the
+// failure's reply. Parts of sent that cannot be decoded are skipped.
 func (l *literals) findJSONValue(s selection, sent candid.Raw, r ScenarioReference) (found selection, ok bool) {
 	if text, isJSON := clientjson.TextOf(sent); isJSON {
 		return l.withinJSON(s, text, r)
@@ -77,7 +79,8 @@ func (l *literals) findJSONValue(s selection, sent candid.Raw, r ScenarioReferen
 	return found, ok
 }
 
-// enterEntry selects the element of a map that has the key of a pair. It fails unless the keys are strings.
+// enterEntry moves s to an element of the map that it selects. pair is that map entry in the reply: a key and a value.
+// enterEntry fails unless the keys are strings.
 func (s *selection) enterEntry(pair candid.Raw) bool {
 	m, isMap := s.typ.Underlying().(*types.Map)
 	rawKey, _ := pair.Item(0)
@@ -92,7 +95,8 @@ func (s *selection) enterEntry(pair candid.Raw) bool {
 	return true
 }
 
-// withinJSON selects the value of r in the JSON of s, which was text. If a run lacks it, the result is zero.
+// withinJSON returns a selection for the value of r inside s, whose JSON was text in the failure. The expression
+// marshals s, and descends one key or index at a time. It yields the zero value if a run of the test lacks the path.
 func (l *literals) withinJSON(s selection, text []byte, r ScenarioReference) (_ selection, ok bool) {
 	path, ok := jsonPath(text, r)
 	isWhole := !r.IsInteger && string(text) == r.Value
@@ -121,8 +125,8 @@ func (l *literals) withinJSON(s selection, text []byte, r ScenarioReference) (_ 
 	return s, true
 }
 
-// addressIfAny returns the operand with which the module calls json.Marshal for s. It has an address behind a pointer
-// and in a slice, and a marshaler may need that.
+// addressIfAny returns the operand with which the module would call json.Marshal for s. That is the address of s behind
+// a pointer or in a slice, which matters for a marshaler with a pointer receiver.
 func (s *selection) addressIfAny() string {
 	if s.addressable {
 		return "&" + s.expr

@@ -20,32 +20,38 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
 )
 
-// literals writes the arguments of messages as Go expressions, for a file of the program's own package. Each expression
-// has the value that package codec would decode.
+// literals converts the arguments in Candid messages to Go expressions, for a test file in the program's own package.
+// Each expression has the value that package codec would decode. literals also tracks the file's imports and names.
 type literals struct {
 	pkg *gobuild.Package
-	// imported maps an import path to its name in the file, and taken has all names that the file declares.
+	// imported maps each import path of the file to its name there.
 	imported map[string]string
-	taken    map[string]bool
-	standard []string // imports that the program itself may lack
+	// taken has all names that the file declares.
+	taken map[string]bool
+	// standard lists the standard packages that the test imports for itself. pkg knows only those of the program.
+	standard []string
 	// testName is the name of the *testing.T.
 	testName string
-	err      error // the first
+	// err is the first error. After it, the expressions are meaningless.
+	err error
 
-	// kept are the variables with values from replies. references are those of the current call, and isCommand is set
-	// if that has them within encoded bytes.
-	kept       []*kept
+	// variables hold the values from replies that later calls need.
+	variables []*replyVariable
+	// references are the references of the call that is being written.
 	references []ScenarioReference
-	isCommand  bool
+	// isCommand is set if that call's argument is an encoded command, so that a referred value may be a substring.
+	isCommand bool
 }
 
-func (l *literals) check(err error) {
+// noteError keeps err if it is the first error. err may be nil.
+func (l *literals) noteError(err error) {
 	if l.err == nil {
 		l.err = err
 	}
 }
 
-// declare returns a name like want that hides none of the package's, and none that the file has.
+// declare reserves and returns a name for the file: want, with a number if the package or the file already has that
+// name.
 func (l *literals) declare(want string) string {
 	name := want
 	for n := 2; l.taken[name] || l.pkg.Root.Types.Scope().Lookup(name) != nil; n++ {
@@ -55,25 +61,25 @@ func (l *literals) declare(want string) string {
 	return name
 }
 
-// use imports a package, and returns its name in the file.
-func (l *literals) use(path, name string) string {
+// importPackage imports a package, and returns its name in the file.
+func (l *literals) importPackage(path, name string) string {
 	if l.imported[path] == "" {
 		l.imported[path] = l.declare(name)
 	}
 	return l.imported[path]
 }
 
-// std returns a reference such as time.Second to a member of the standard library.
+// std returns a reference such as time.Second to a member of the standard library, and imports its package.
 func (l *literals) std(path, member string) string {
 	l.standard = append(l.standard, path)
-	return l.use(path, path[strings.LastIndex(path, "/")+1:]) + "." + member
+	return l.importPackage(path, path[strings.LastIndex(path, "/")+1:]) + "." + member
 }
 
 func (l *literals) qualifier(p *types.Package) string {
 	if p == l.pkg.Root.Types {
 		return ""
 	}
-	return l.use(p.Path(), p.Name())
+	return l.importPackage(p.Path(), p.Name())
 }
 
 func (l *literals) typeText(t types.Type) string { return types.TypeString(t, l.qualifier) }
@@ -95,7 +101,8 @@ func (l *literals) importBlock() string {
 	return "import (\n" + strings.Join(standard, "\n") + "\n\n" + strings.Join(others, "\n") + "\n)\n"
 }
 
-// arguments returns the arguments of a call of fn with a message. withoutOptions leaves out its last parameter.
+// arguments returns the argument list for a call of fn with the values in message, without the parentheses.
+// withoutOptions leaves out the last parameter of fn.
 func (l *literals) arguments(fn *types.Func, message []byte, withoutOptions bool) string {
 	if codec.IsJSON(message) {
 		return l.jsonArguments(fn, message, withoutOptions)
@@ -105,7 +112,7 @@ func (l *literals) arguments(fn *types.Func, message []byte, withoutOptions bool
 	if len(message) > 0 {
 		var err error
 		sent, err = candid.Args(message)
-		l.check(err)
+		l.noteError(err)
 	}
 
 	var list []string
@@ -130,7 +137,7 @@ func (l *literals) arguments(fn *types.Func, message []byte, withoutOptions bool
 	return strings.Join(list, ", ")
 }
 
-// value returns an expression that is assignable to t.
+// value returns an expression for the Candid value r that is assignable to t.
 func (l *literals) value(t types.Type, r candid.Raw) string {
 	if text, ok := clientjson.TextOf(r); ok {
 		return l.jsonUnmarshaled(t, string(clientjson.ValueText(text)))
@@ -159,16 +166,16 @@ func (l *literals) value(t types.Type, r candid.Raw) string {
 	case *types.Slice:
 		if gotypes.IsByteSlice(t) {
 			bytes, err := r.Blob()
-			l.check(err)
+			l.noteError(err)
 			return l.typeText(t) + "(" + strconv.Quote(string(bytes)) + ")"
 		}
-		return l.list(t, u.Elem(), r)
+		return l.listLiteral(t, u.Elem(), r)
 	case *types.Array:
-		return l.list(t, u.Elem(), r)
+		return l.listLiteral(t, u.Elem(), r)
 	case *types.Map:
-		return l.entries(t, u, r)
+		return l.mapLiteral(t, u, r)
 	case *types.Struct:
-		return l.record(t, u, r)
+		return l.structLiteral(t, u, r)
 	}
 	return l.oneof(t, r)
 }
@@ -190,7 +197,7 @@ func (l *literals) scalar(r candid.Raw) (candid.Kind, []byte) {
 	message := r.Message()
 	parts, err := candid.Parts(nil, message)
 	if err != nil || len(parts) == 0 {
-		l.check(fmt.Errorf("an argument is invalid: %w", err))
+		l.noteError(fmt.Errorf("an argument is invalid: %w", err))
 		return candid.Null, nil
 	}
 	return parts[0].Type.Kind, message[parts[0].Start:parts[0].End]
@@ -199,7 +206,7 @@ func (l *literals) scalar(r candid.Raw) (candid.Kind, []byte) {
 func (l *literals) integer(r candid.Raw) constant.Value {
 	kind, encoded := l.scalar(r)
 	if isInteger := kind <= candid.Nat && kind >= candid.Int64; !isInteger {
-		l.check(fmt.Errorf("an argument has a %v in the place of an integer", kind))
+		l.noteError(fmt.Errorf("an argument has a %v in the place of an integer", kind))
 		return constant.MakeInt64(0)
 	}
 	return constant.Make(candid.Integer(kind, encoded))
@@ -215,21 +222,23 @@ func (l *literals) int64Field(r candid.Raw, name string) int64 {
 	return n
 }
 
+// field returns a field of the record r, and whether the message has it.
 func (l *literals) field(r candid.Raw, name string) (f candid.Raw, sent bool) {
 	f, err := r.Field(name)
-	l.check(err)
+	l.noteError(err)
 	return f, !reflect.ValueOf(f).IsZero()
 }
 
+// basic returns an expression for a bool, a string or a number.
 func (l *literals) basic(t types.Type, basic *types.Basic, r candid.Raw) string {
 	switch info := basic.Info(); {
 	case info&types.IsBoolean != 0:
 		b, err := r.Bool()
-		l.check(err)
+		l.noteError(err)
 		return strconv.FormatBool(b)
 	case info&types.IsString != 0:
 		text, err := r.Text()
-		l.check(err)
+		l.noteError(err)
 		return l.constantOr(t, constant.MakeString(text), strconv.Quote(text))
 	case info&types.IsInteger != 0:
 		n := l.integer(r)
@@ -268,7 +277,7 @@ func (l *literals) float(t types.Type, r candid.Raw) string {
 	case candid.Float64:
 		x = math.Float64frombits(binary.LittleEndian.Uint64(encoded))
 	default:
-		l.check(fmt.Errorf("an argument has a %v in the place of a float", kind))
+		l.noteError(fmt.Errorf("an argument has a %v in the place of a float", kind))
 	}
 
 	bits := 64
@@ -303,7 +312,8 @@ func (l *literals) time(t time.Time) string {
 		t.Minute(), t.Second(), t.Nanosecond(), l.std("time", "UTC")))
 }
 
-// duration writes d in its largest exact unit. Whole seconds are set apart from a remainder of nanoseconds.
+// duration writes d in its largest exact unit. A duration of over a second with a remainder of nanoseconds
+// becomes a sum, such as "5*time.Second + 1*time.Nanosecond".
 func (l *literals) duration(d time.Duration) string {
 	if d == 0 {
 		return "0"
@@ -324,23 +334,24 @@ func (l *literals) duration(d time.Duration) string {
 	return fmt.Sprintf("%d*%s", d, l.std("time", "Nanosecond"))
 }
 
-// unmarshaled returns an expression for a pointer to a t that UnmarshalText has filled.
+// unmarshaled returns an expression of type *t, for a new value that UnmarshalText fills from the text r.
 func (l *literals) unmarshaled(t types.Type, r candid.Raw) string {
 	text, err := r.Text()
-	l.check(err)
+	l.noteError(err)
 	return fmt.Sprintf("func() *%[1]s {\nv := new(%[1]s)\nif err := v.UnmarshalText([]byte(%[2]q)); err != nil {\n"+
 		"%[3]s.Fatal(err)\n}\nreturn v\n}()", l.typeText(t), text, l.testName)
 }
 
+// pointer returns an expression for the optional value r, as a pointer.
 func (l *literals) pointer(p *types.Pointer, r candid.Raw) string {
 	inner, some, err := r.Opt()
-	if l.check(err); !some {
+	if l.noteError(err); !some {
 		return "nil"
 	}
 
 	text := l.value(p.Elem(), inner)
 	switch {
-	case strings.HasPrefix(text, "*func()"):
+	case strings.HasPrefix(text, "*func()"): // value has dereferenced the result of unmarshaled
 		return text[1:]
 	case strings.HasSuffix(text, "}") && !strings.HasPrefix(text, "&"):
 		return "&" + text
@@ -351,9 +362,9 @@ func (l *literals) pointer(p *types.Pointer, r candid.Raw) string {
 // maxLiteralItems bounds the elements of a list or map in a test.
 const maxLiteralItems = 100_000
 
-func (l *literals) list(t, elem types.Type, r candid.Raw) string {
+func (l *literals) listLiteral(t, elem types.Type, r candid.Raw) string {
 	items, err := r.Vec(maxLiteralItems)
-	l.check(err)
+	l.noteError(err)
 	var list []string
 	for _, item := range items {
 		list = append(list, l.element(elem, item))
@@ -361,18 +372,18 @@ func (l *literals) list(t, elem types.Type, r candid.Raw) string {
 	return l.typeText(t) + "{" + strings.Join(list, ", ") + "}"
 }
 
-func (l *literals) entries(t types.Type, m *types.Map, r candid.Raw) string {
+func (l *literals) mapLiteral(t types.Type, m *types.Map, r candid.Raw) string {
 	pairs, err := r.Vec(maxLiteralItems)
-	l.check(err)
+	l.noteError(err)
 
 	// A message may repeat a key, and the last one counts. A literal must not.
 	var list []string
 	position := map[string]int{}
 	for _, pair := range pairs {
 		rawKey, err := pair.Item(0)
-		l.check(err)
+		l.noteError(err)
 		rawElem, err := pair.Item(1)
-		l.check(err)
+		l.noteError(err)
 
 		key := l.element(m.Key(), rawKey)
 		entry := key + ": " + l.element(m.Elem(), rawElem)
@@ -389,7 +400,7 @@ func (l *literals) entries(t types.Type, m *types.Map, r candid.Raw) string {
 // zeroLiterals are the expressions that a struct literal leaves out.
 var zeroLiterals = []string{"0", `""`, "false", "nil"}
 
-func (l *literals) record(t types.Type, s *types.Struct, r candid.Raw) string {
+func (l *literals) structLiteral(t types.Type, s *types.Struct, r candid.Raw) string {
 	var list []string
 	for _, f := range gotypes.SentFields(s) {
 		raw, sent := l.field(r, codec.SnakeCase(f.Name()))
@@ -403,13 +414,15 @@ func (l *literals) record(t types.Type, s *types.Struct, r candid.Raw) string {
 	return l.typeText(t) + "{" + strings.Join(list, ", ") + "}"
 }
 
+// oneof returns an expression for a protobuf oneof, whose Go type t is an interface with a wrapper struct for each
+// case.
 func (l *literals) oneof(t types.Type, r candid.Raw) string {
 	variant, some, err := r.Opt()
-	if l.check(err); !some {
+	if l.noteError(err); !some {
 		return "nil"
 	}
 	id, inner, err := variant.Case()
-	l.check(err)
+	l.noteError(err)
 
 	for _, wrapper := range l.pkg.OneofCases(t) {
 		if f := wrapper.Underlying().(*types.Struct).Field(0); candid.Hash(codec.SnakeCase(f.Name())) == id {

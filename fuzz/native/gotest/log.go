@@ -10,6 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
+// This file writes the statements with which a generated test logs each call and its results.
+
 // maxLoggedArguments bounds the source text of the arguments that a log line repeats, in bytes.
 const maxLoggedArguments = 50
 
@@ -17,7 +19,8 @@ const maxLoggedArguments = 50
 //
 //	step 2: Pay("a", "b", 20) → ok
 //
-// They declare the variables with the given names, one for each result before a final error.
+// call is the expression for the call. The statements declare a variable for each result except a final error, with
+// the given names.
 func (w *testWriter) loggedCall(c ScenarioCall, call string, names []string) string {
 	results, fails := gotypes.Results(w.method(c.Method))
 	prefix, format := w.logLabel(c, call)+" → ", resultFormat(results)
@@ -35,9 +38,10 @@ func (w *testWriter) loggedCall(c ScenarioCall, call string, names []string) str
 	return list + " := " + call + "\n" + w.logf(prefix+format, names...)
 }
 
-// logLabel returns the start of a format that names a step and its call on the state.
+// logLabel returns the beginning of a call's log line, such as `step 2: Pay("a", "b", 20)`, escaped for use in a
+// format.
 func (w *testWriter) logLabel(c ScenarioCall, call string) string {
-	method, arguments, _ := strings.Cut(strings.TrimPrefix(call, w.state+"."), "(")
+	method, arguments, _ := strings.Cut(strings.TrimPrefix(call, w.stateName+"."), "(")
 	arguments = strings.TrimSuffix(arguments, ")")
 	if len(arguments) > maxLoggedArguments || strings.Contains(arguments, "\n") {
 		arguments = "…"
@@ -45,7 +49,8 @@ func (w *testWriter) logLabel(c ScenarioCall, call string) string {
 	return fmt.Sprintf("step %d: %s(%s)", c.Step, method, strings.ReplaceAll(arguments, "%", "%%"))
 }
 
-// logf returns a call of Logf. A format without arguments needs it too: go test refuses a Log with a verb in its text.
+// logf returns a call of t.Logf. Even a format without arguments needs Logf: go test refuses a call of Log whose text
+// looks like a format.
 func (w *testWriter) logf(format string, args ...string) string {
 	literal := strconv.Quote(format)
 	if strings.Contains(format, `"`) && strconv.CanBackquote(format) {
@@ -74,20 +79,20 @@ func resultFormat(results []types.Type) string {
 	return "(" + strings.Join(verbs, ", ") + ")"
 }
 
-// useOutcome returns the name of the closure that outcomeClosure declares.
+// useOutcome returns the name of the closure that outcomeClosure declares, and makes the test declare it.
 func (w *testWriter) useOutcome() string {
-	if w.outcome == "" {
-		w.outcome = w.declare("outcome")
+	if w.outcomeName == "" {
+		w.outcomeName = w.declare("outcome")
 	}
-	return w.outcome
+	return w.outcomeName
 }
 
 // outcomeClosure returns the declaration of a closure that chooses between a call's result and its error, or "" if no
 // call uses it.
 func (w *testWriter) outcomeClosure() string {
-	if w.outcome == "" {
+	if w.outcomeName == "" {
 		return ""
 	}
 	return fmt.Sprintf("%s := func(result string, err error) string {\nif err != nil {\nreturn %s(%q, err)\n}\n"+
-		"return result\n}\n\n", w.outcome, w.std("fmt", "Sprintf"), "error: %v")
+		"return result\n}\n\n", w.outcomeName, w.std("fmt", "Sprintf"), "error: %v")
 }

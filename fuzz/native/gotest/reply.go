@@ -12,33 +12,36 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 )
 
-// A program issues other random IDs in a native test than in the failure. So the test keeps each one that a later call
-// needs in a variable.
+// A program issues other random IDs in a native test than it did in the failure, so the test cannot repeat them as
+// literals. This file stores each value of a reply that a later call needs in a variable, and passes that instead.
 
 // ScenarioReference says that a value in a call's argument came from an earlier reply.
 type ScenarioReference struct {
 	// Value is the text or blob, or the integer in decimal.
 	Value     string
 	IsInteger bool
-	// Step is that of the earlier call. Path is the place in its reply: the number of a result, and then the IDs of
-	// fields and cases, and indexes in lists.
+	// Step is the number of the call that replied with the value.
 	Step int
+	// Path locates the value in that reply: the number of a result, followed by IDs of fields and cases, and by indexes
+	// in lists.
 	Path []uint32
 }
 
-// kept is a variable with a value from a reply.
-type kept struct {
+// replyVariable is a variable of the generated test that holds a value from a reply.
+type replyVariable struct {
 	ScenarioReference
 	name string
 	typ  types.Type
+	// used is set once an argument uses the variable.
 	used bool
 }
 
-// selection is the expression for a value in the results of a call.
+// selection is a Go expression for a value within the results of a call, such as "reply3.Items[0].ID".
 type selection struct {
 	expr string
 	typ  types.Type
-	// guards are the conditions under which expr does not panic. After a fix, the call may well fail.
+	// guards are the conditions under which expr does not panic, such as "len(reply3.Items) > 0". The test needs them,
+	// since the call may return an error once the bug is fixed.
 	guards []string
 	// field is the name of the innermost field, or "".
 	field string
@@ -46,7 +49,7 @@ type selection struct {
 	addressable bool
 }
 
-// referencesTo returns the distinct references of all calls to the reply of a step.
+// referencesTo returns the references of all calls to the reply of a step, one for each distinct value.
 func (s *Scenario) referencesTo(step int) (all []ScenarioReference) {
 	for _, c := range s.Calls {
 		for _, r := range c.References {
@@ -59,9 +62,10 @@ func (s *Scenario) referencesTo(step int) (all []ScenarioReference) {
 	return all
 }
 
-// writeKeeping writes a call of fn, and keeps the values in its results that later calls refer to. It returns false,
-// and writes nothing, if there are none that Go can select. Those calls then have literals.
-func (w *testWriter) writeKeeping(c ScenarioCall, fn *types.Func, call string) bool {
+// writeCallWithVariables writes a call of fn, and stores in variables the values of its results that later calls refer
+// to. If there is no such value that Go can select, it writes nothing and returns false. The later calls then use
+// literals.
+func (w *testWriter) writeCallWithVariables(c ScenarioCall, fn *types.Func, call string) bool {
 	references := w.scenario.referencesTo(c.Step)
 	if len(references) == 0 {
 		return false
@@ -82,8 +86,8 @@ func (w *testWriter) writeKeeping(c ScenarioCall, fn *types.Func, call string) b
 			continue
 		}
 
-		k := &kept{ScenarioReference: r, name: w.declare(variableName(s.field, c.Step)), typ: s.typ}
-		w.kept = append(w.kept, k)
+		k := &replyVariable{ScenarioReference: r, name: w.declare(variableName(s.field, c.Step)), typ: s.typ}
+		w.variables = append(w.variables, k)
 		assignments = append(assignments, w.assignment(k, s, c.Times > 1))
 	}
 	if assignments == nil {
@@ -98,7 +102,7 @@ func (w *testWriter) writeKeeping(c ScenarioCall, fn *types.Func, call string) b
 	return true
 }
 
-// resultNames declares a variable's name for each result of a call of fn, except for a final error.
+// resultNames reserves a variable name for each result of a call of fn except a final error: reply3, reply3x and so on.
 func (w *testWriter) resultNames(c ScenarioCall, fn *types.Func) (names []string) {
 	results, _ := gotypes.Results(fn)
 	for i := range results {
@@ -107,8 +111,9 @@ func (w *testWriter) resultNames(c ScenarioCall, fn *types.Func) (names []string
 	return names
 }
 
-// assignment returns the statement that sets k. It declares k first, unless that statement can.
-func (w *testWriter) assignment(k *kept, s selection, inLoop bool) string {
+// assignment returns the statement that sets k to the selected value. If that statement will be inside an if or a loop,
+// assignment first writes a declaration of k, so that later calls can see it.
+func (w *testWriter) assignment(k *replyVariable, s selection, inLoop bool) string {
 	if len(s.guards) == 0 && !inLoop {
 		return k.name + " := " + s.expr
 	}
@@ -130,7 +135,8 @@ func variableName(field string, step int) string {
 	return word + string(rest) + strconv.Itoa(step)
 }
 
-// selectResult returns the expression for the value at a path in the reply of fn. names are those of its results.
+// selectResult returns the expression for the scalar at a path in the reply of fn. names are the variables that hold
+// the results of fn. ok is false if Go cannot select the value.
 func (w *testWriter) selectResult(fn *types.Func, names []string, path []uint32) (s selection, ok bool) {
 	results, fails := gotypes.Results(fn)
 	if fails { // the results are in the case Ok, and in a tuple if there are several
@@ -141,7 +147,8 @@ func (w *testWriter) selectResult(fn *types.Func, names []string, path []uint32)
 			path = slices.Concat([]uint32{0}, path)
 		}
 	}
-	if slices.Contains(path, codec.JSONFieldID) {
+
+	if slices.Contains(path, codec.JSONFieldID) { // selectInJSONValue handles that
 		return s, false
 	}
 	if len(path) == 0 || int(path[0]) >= len(results) {
@@ -158,7 +165,8 @@ func (w *testWriter) selectResult(fn *types.Func, names []string, path []uint32)
 	return s, isScalar(s.typ)
 }
 
-// dereference follows pointers. Go follows the last one by itself before a field.
+// dereference moves s through all pointers, with a guard for each. If a field follows, a pointer to a struct needs no
+// explicit dereference.
 func (s *selection) dereference(beforeField bool) {
 	for {
 		p, ok := s.typ.Underlying().(*types.Pointer)
@@ -174,7 +182,8 @@ func (s *selection) dereference(beforeField bool) {
 	}
 }
 
-// enter selects a field or an element. It fails for a map, whose entries have no index in Go.
+// enter moves s to the field with the Candid ID id, or to the element with that index, and reports whether it could. It
+// fails for a map, whose entries have no index in Go.
 func (s *selection) enter(id uint32) bool {
 	s.dereference(true)
 	switch u := s.typ.Underlying().(type) {
@@ -197,18 +206,19 @@ func (s *selection) enter(id uint32) bool {
 	return false
 }
 
-// isParsed reports whether messages carry t as the text of its MarshalText.
-func isParsed(t types.Type) bool {
+// isSentAsText reports whether messages carry t as the text of its MarshalText.
+func isSentAsText(t types.Type) bool {
 	return gotypes.IsText(t) && !gotypes.EmbedsText(t) && !gotypes.IsBasicWith(t, types.IsNumeric|types.IsBoolean) &&
 		!gotypes.IsNamed(t, "time", "Time")
 }
 
 // isScalar reports whether messages carry t as a text, a blob or an integer.
 func isScalar(t types.Type) bool {
-	return gotypes.IsBasicWith(t, types.IsString|types.IsInteger) || isParsed(t) || gotypes.IsBytes(t)
+	return gotypes.IsBasicWith(t, types.IsString|types.IsInteger) || isSentAsText(t) || gotypes.IsBytes(t)
 }
 
-// fromReply returns an expression of type t with the variables that stand for the value r, or "" if there are none.
+// fromReply returns an expression of type t that computes the value r from the variables of earlier replies, or "" if r
+// uses none. In an encoded command, each such value is replaced within the text.
 func (l *literals) fromReply(t types.Type, r candid.Raw) string {
 	if len(l.references) == 0 || !isScalar(t) || gotypes.IsNamed(t, "time", "Duration") {
 		return ""
@@ -219,12 +229,12 @@ func (l *literals) fromReply(t types.Type, r candid.Raw) string {
 	if isInteger {
 		text = l.integer(r).ExactString()
 	} else if err != nil {
-		blob, _ := r.Blob() // the literal reports a value of another type
+		blob, _ := r.Blob() // value reports the error if r is no blob either
 		text = string(blob)
 	}
 
 	var pairs []string
-	for _, k := range l.referred() {
+	for _, k := range l.referredVariables() {
 		switch {
 		case k.Value == text && k.IsInteger == isInteger:
 			return l.converted(k, t)
@@ -235,11 +245,12 @@ func (l *literals) fromReply(t types.Type, r candid.Raw) string {
 	if pairs == nil {
 		return ""
 	}
-	return l.fromText(t, fmt.Sprintf("%s(%s).Replace(%q)", l.std("strings", "NewReplacer"), strings.Join(pairs, ", "), text))
+	return l.fromText(t,
+		fmt.Sprintf("%s(%s).Replace(%q)", l.std("strings", "NewReplacer"), strings.Join(pairs, ", "), text))
 }
 
-// converted returns an expression of type t for a variable.
-func (l *literals) converted(k *kept, t types.Type) string {
+// converted returns an expression that converts the variable k to the type t.
+func (l *literals) converted(k *replyVariable, t types.Type) string {
 	k.used = true
 	switch {
 	case types.Identical(k.typ, t):
@@ -250,13 +261,13 @@ func (l *literals) converted(k *kept, t types.Type) string {
 	return l.fromText(t, l.textOf(k))
 }
 
-// textOf returns an expression for the string that a message has for a variable.
-func (l *literals) textOf(k *kept) string {
+// textOf returns a string expression for the variable k, in the form in which a message carries its value.
+func (l *literals) textOf(k *replyVariable) string {
 	k.used = true
 	switch {
 	case k.IsInteger:
 		return fmt.Sprintf(`%s("%%d", %s)`, l.std("fmt", "Sprintf"), k.name)
-	case isParsed(k.typ):
+	case isSentAsText(k.typ):
 		return fmt.Sprintf("func() string {\nv, _ := %s.MarshalText()\nreturn string(v)\n}()", k.name)
 	case gotypes.IsBytes(k.typ):
 		return "string(" + k.name + "[:])"
@@ -266,10 +277,10 @@ func (l *literals) textOf(k *kept) string {
 	return "string(" + k.name + ")"
 }
 
-// fromText returns an expression of type t for the string that a message has.
+// fromText is the inverse of textOf: it converts the string expression text to the type t.
 func (l *literals) fromText(t types.Type, text string) string {
 	switch {
-	case isParsed(t):
+	case isSentAsText(t):
 		return fmt.Sprintf("func() (v %s) {\n_ = v.UnmarshalText([]byte(%s))\nreturn v\n}()", l.typeText(t), text)
 	case gotypes.Is[*types.Array](t):
 		return fmt.Sprintf("func() (v %s) {\ncopy(v[:], %s)\nreturn v\n}()", l.typeText(t), text)

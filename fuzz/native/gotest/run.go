@@ -24,23 +24,30 @@ import (
 // NativeTest is a plain Go test that plays a Scenario. It belongs in the program's package, and imports only the
 // standard library and the packages of the arguments' types.
 type NativeTest struct {
-	// File is a name that the package's directory does not have, and Func the name of the test function.
-	File, Func string
-	Source     []byte
-	// Failed counts the Runs in which the test has failed as the scenario does. The order of maps and random numbers
-	// differ between native runs.
-	Failed, Runs int
-	// Denied is an action that the sandbox has denied, or "". Such a run is not among the Failed, since the denial may
+	// File is a file name that the package's directory does not have yet.
+	File string
+	// Func is the name of the test function.
+	Func   string
+	Source []byte
+	// Failed counts the runs in which the test has failed as the scenario does. That need not be all of them, since the
+	// order of maps and random numbers differ between native runs.
+	Failed int
+	// Runs counts all runs.
+	Runs int
+	// Denied is an action that the sandbox has denied, or "". Such a run does not count as Failed, since the denial may
 	// have caused its failure.
 	Denied string
-	// NotRun is the reason why there are no Runs, or "".
+	// NotRun is the reason why the test has not run at all, or "".
 	NotRun string
 }
 
 const (
+	// testRuns is the most runs of a test.
 	testRuns = 20
-	// testTimeout bounds one run, and allRunsTimeout the time after which no further run begins.
-	testTimeout, allRunsTimeout = 10 * time.Second, 20 * time.Second
+	// testTimeout limits one run.
+	testTimeout = 10 * time.Second
+	// allRunsTimeout is the time after which no further run begins.
+	allRunsTimeout = 20 * time.Second
 )
 
 // WriteTest writes a test for a scenario of the package in dir, compiles it for the host and runs it in a sandbox.
@@ -76,8 +83,9 @@ type testRunner struct {
 	ownTests []string
 }
 
+// writeAndRun writes, compiles and runs the test. It does so twice if the test must tolerate blocked goroutines.
 func (r *testRunner) writeAndRun(ctx context.Context) (*NativeTest, error) {
-	test := r.name()
+	test := r.newTest()
 	style := testStyle{name: test.Func}
 
 	for {
@@ -95,7 +103,8 @@ func (r *testRunner) writeAndRun(ctx context.Context) (*NativeTest, error) {
 			return nil, err
 		}
 
-		// Only a run shows whether a goroutine of the program, or of a library, stays behind. Without one, any may.
+		// testing/synctest panics if a goroutine of the program, or of a library, outlives the test. Only a run shows
+		// whether one does. If the test cannot run, assume so for any program that may start one.
 		mayLeave := unavailable && mayWait(r.pkg) || bytes.Contains(first.failure, []byte(blockedGoroutines))
 		if mayLeave && !style.leavesGoroutines {
 			style.leavesGoroutines = true
@@ -106,12 +115,13 @@ func (r *testRunner) writeAndRun(ctx context.Context) (*NativeTest, error) {
 			test.NotRun = err.Error()
 			return test, nil
 		}
-		return test, r.count(ctx, test, first)
+		return test, r.countFailures(ctx, test, first)
 	}
 }
 
-// name returns a test without source, whose names are new to the package.
-func (r *testRunner) name() *NativeTest {
+// newTest returns a test without source, whose file and function names are new to the package. The names describe the
+// failure, as in TestBalanced for InvariantBalanced, TestPanicInPay or TestDeterministicPay.
+func (r *testRunner) newTest() *NativeTest {
 	name, prefix := r.scenario.Property, ""
 	if name == "" && len(r.scenario.Calls) > 0 {
 		name, prefix = r.scenario.Calls[len(r.scenario.Calls)-1].Method, "PanicIn"
@@ -137,6 +147,7 @@ func (r *testRunner) name() *NativeTest {
 		text, _ := os.ReadFile(path) // the go command reports an unreadable file
 		existing = append(existing, text...)
 	}
+
 	for n, suffix := 1, ""; ; n, suffix = n+1, strconv.Itoa(n+1) {
 		stem := prefix + subject + suffix
 		test := &NativeTest{File: codec.SnakeCase(stem) + "_test.go", Func: "Test" + stem}
@@ -149,7 +160,7 @@ func (r *testRunner) name() *NativeTest {
 	}
 }
 
-// isForAllPlatforms reports whether a file's name has no ending such as _linux.
+// isForAllPlatforms reports whether a file's name has no suffix such as _linux, which would be a build constraint.
 func isForAllPlatforms(name string) bool {
 	nowhere := build.Context{GOOS: "none", GOARCH: "none", Compiler: "gc",
 		OpenFile: func(string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader("package p")), nil }}
@@ -218,15 +229,15 @@ func (r *testRunner) run(ctx context.Context, test *NativeTest) (testRun, error)
 	return testRun{failure: output.Bytes, denied: result.Denied}, nil
 }
 
-// count runs the test repeatedly after its first run, and notes the results in it.
-func (r *testRunner) count(ctx context.Context, test *NativeTest, first testRun) (err error) {
+// countFailures repeats the test after its first run, and sets its Runs, Failed and Denied.
+func (r *testRunner) countFailures(ctx context.Context, test *NativeTest, first testRun) (err error) {
 	began := time.Now()
 	for run := first; ; {
 		test.Runs++
 		switch {
 		case run.denied != "":
 			test.Denied = cmp.Or(test.Denied, run.denied)
-		case r.failsAlike(run.failure):
+		case r.showsFailure(run.failure):
 			test.Failed++
 		}
 
@@ -239,8 +250,8 @@ func (r *testRunner) count(ctx context.Context, test *NativeTest, first testRun)
 	}
 }
 
-// failsAlike reports whether a test's output shows the scenario's failure, and not a timeout or a deadlock.
-func (r *testRunner) failsAlike(output []byte) bool {
+// showsFailure reports whether a test's output shows the scenario's failure, and not a timeout or a deadlock.
+func (r *testRunner) showsFailure(output []byte) bool {
 	has := func(text string) bool { return bytes.Contains(output, []byte(text)) }
 	if r.scenario.Comparison != nil && has(differenceMark) {
 		return true

@@ -12,31 +12,39 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// Comparison makes the test of a Scenario compare two instances. The scenario then has no Property, or with Restore one
-// that must hold on the restored side.
+// Comparison describes a failure in which two instances of the program differ, as replicas must not. The test of such a
+// Scenario makes the same calls on both instances, and compares them. The scenario has no Property, except that with
+// Restore it may have one that must hold on the restored instance.
 type Comparison struct {
-	// Field is the path of a field that differs, such as jobs[…].deadline, or "" if the last call's results do.
+	// Field is the path of a field that differs, such as jobs[…].deadline, or "" if the last call's results differ.
 	Field string
-	// Times has the other instance's time for New, and then for each call. It is nil if they are the scenario's.
+	// Times has the second instance's time for New, and then for each call. It is nil if both instances have the
+	// scenario's times.
 	Times []time.Time
-	// Zone, unless it is 0, is the offset of the other instance's local time.
+	// Zone, unless it is 0, is the offset of the second instance's local time from UTC.
 	Zone time.Duration
 
-	// Restore makes the other instance get a snapshot. It is taken after Save calls, and the other instance has
-	// received the first Lag of them.
-	Restore             bool
-	Save, Lag           int
-	ShortReads          bool
+	// Restore makes the second instance restore a snapshot of the first. The remaining fields apply only then.
+	Restore bool
+	// Save is the number of calls that precede the snapshot.
+	Save int
+	// Lag is the number of those calls that the second instance has received before it restores.
+	Lag int
+	// ShortReads makes Restore read the snapshot one byte at a time.
+	ShortReads bool
+	// SavedAt and RestoredAt are the times of the calls of Snapshot and Restore.
 	SavedAt, RestoredAt time.Time
 }
 
 // differenceMark begins the message with which a comparison fails.
 const differenceMark = "replicas would differ: "
 
-// comparedRuns is how often a test makes the calls. Two entries of a map change places in one run of eight.
+// comparedRuns is how often a test repeats its calls. It is high because two entries of a map swap their order in only
+// one run of eight.
 const comparedRuns = 200
 
-// writeComparison writes the body of a test that runs the calls twice, many times.
+// writeComparison writes the body of a test for a Comparison: a closure that makes the calls, and a loop that runs it
+// comparedRuns times.
 func (w *testWriter) writeComparison() {
 	c := w.scenario.Comparison
 	play, other, result := w.declare("play"), w.declare("other"), w.declare("result")
@@ -45,7 +53,9 @@ func (w *testWriter) writeComparison() {
 	} else {
 		w.writePlay(other, result)
 	}
-	body := w.bubbled(w.body.String())
+
+	// The statements so far become the body of the closure.
+	body := w.wrapInBubble(w.body.String())
 	w.body.Reset()
 
 	loop := fmt.Sprintf("for run := 0; run < %d; run++ {", comparedRuns)
@@ -54,6 +64,7 @@ func (w *testWriter) writeComparison() {
 		return
 	}
 
+	// If the instances differ in their clocks, a parameter tells the closure which one it plays.
 	param, first, second := "", "", ""
 	if c.Times != nil || c.Zone != 0 {
 		param, first, second = other+" bool", "false", "true"
@@ -65,7 +76,8 @@ func (w *testWriter) writeComparison() {
 	w.printf("%s.Fatalf(%q, want, got)\n}\n}", w.testName, differenceMark+"%+v on one, %+v on another")
 }
 
-// writePlay writes the calls on one instance. The variable other says which, and result receives what is compared.
+// writePlay writes the calls on one instance. other names the bool variable that is true for the second instance, and
+// result names the variable that receives the compared value.
 func (w *testWriter) writePlay(other, result string) {
 	s, c := w.scenario, w.scenario.Comparison
 	if c.Zone != 0 {
@@ -78,13 +90,13 @@ func (w *testWriter) writePlay(other, result string) {
 	wait := w.waiter()
 	if c.Times != nil {
 		w.printf("// The clock is virtual. Each call has its time on one replica, and on the other.")
-		w.printf("%s := func(d, otherD %s) {\nif %s {\nd = otherD\n}\n%s(%s(%s.Add(d)))\n}", w.at,
+		w.printf("%s := func(d, otherD %s) {\nif %s {\nd = otherD\n}\n%s(%s(%s.Add(d)))\n}", w.atName,
 			w.std("time", "Duration"), other, w.std("time", "Sleep"), w.std("time", "Until"), w.time(s.Start))
 		wait = func(i int, t time.Time) {
-			w.printf("%s(%s, %s)", w.at, w.duration(t.Sub(s.Start)), w.duration(c.Times[i+1].Sub(s.Start)))
+			w.printf("%s(%s, %s)", w.atName, w.duration(t.Sub(s.Start)), w.duration(c.Times[i+1].Sub(s.Start)))
 		}
 		wait(-1, s.Start)
-		w.writeNew(w.state)
+		w.writeNew(w.stateName)
 	} else {
 		w.writeStart()
 	}
@@ -93,23 +105,24 @@ func (w *testWriter) writePlay(other, result string) {
 		w.writeTitle(call)
 		wait(i, call.Time)
 		if i == len(s.Calls)-1 && c.Field == "" {
-			w.printf("%s = %s", result, w.resultsOfLast(w.state, call))
+			w.printf("%s = %s", result, w.resultsOfLast(w.stateName, call))
 		} else {
 			w.writeQuietCall(call)
 		}
 	}
-	w.useKept()
+	w.discardUnusedVariables()
 	if c.Field != "" {
 		w.printf("%s = %s", result, w.selectField(c.Field))
 	}
 }
 
-// waiter returns a function that lets the time of a call come, if the test has a clock.
+// waiter returns a function that writes a wait until the time t, if the test runs in virtual time and t is later than
+// the previous wait.
 func (w *testWriter) waiter() func(call int, t time.Time) {
 	now := w.scenario.Start
 	return func(_ int, t time.Time) {
 		if w.inBubble && t.After(now) {
-			w.printf("%s(%s)", w.at, w.duration(t.Sub(w.scenario.Start)))
+			w.printf("%s(%s)", w.atName, w.duration(t.Sub(w.scenario.Start)))
 			now = t
 		}
 	}
@@ -124,7 +137,7 @@ func (w *testWriter) callOn(instance string, c ScenarioCall) string {
 
 // writeQuietCall is like writeCall, but logs only results that later calls need.
 func (w *testWriter) writeQuietCall(c ScenarioCall) {
-	if call := w.callOn(w.state, c); !w.writeKeeping(c, w.method(c.Method), call) {
+	if call := w.callOn(w.stateName, c); !w.writeCallWithVariables(c, w.method(c.Method), call) {
 		w.repeat(c, call)
 	}
 	if w.inBubble {
@@ -132,7 +145,8 @@ func (w *testWriter) writeQuietCall(c ScenarioCall) {
 	}
 }
 
-// resultsOfLast returns an expression for the results of a call's last repetition, and writes the others.
+// resultsOfLast returns an expression for the results of a call. For a repeated call that is the last repetition, and
+// resultsOfLast writes the earlier ones as statements.
 func (w *testWriter) resultsOfLast(instance string, c ScenarioCall) string {
 	call := w.callOn(instance, c)
 	if c.Times > 1 {
@@ -141,7 +155,7 @@ func (w *testWriter) resultsOfLast(instance string, c ScenarioCall) string {
 	}
 
 	switch results := w.method(c.Method).Signature().Results(); results.Len() {
-	case 0: // it panics on one side
+	case 0: // without results, the difference is a panic of one instance
 		w.printf("%s", call)
 		return "true"
 	case 1:
@@ -150,9 +164,10 @@ func (w *testWriter) resultsOfLast(instance string, c ScenarioCall) string {
 	return "func(results ...interface{}) interface{} { return results }(" + call + ")"
 }
 
-// selectField returns an expression for as much of a path as Go can select without an index.
+// selectField returns an expression for the field at a path in the state, up to the first index: s.jobs for
+// "jobs[…].deadline". It notes an error if reflect.DeepEqual cannot compare that field.
 func (w *testWriter) selectField(path string) string {
-	expr, t := w.state, w.pkg.State
+	expr, t := w.stateName, w.pkg.State
 	path, _, _ = strings.Cut(path, "[")
 	for name := range strings.SplitSeq(path, ".") {
 		found, _, _ := types.LookupFieldOrMethod(t, true, w.pkg.Root.Types, name)
@@ -164,13 +179,14 @@ func (w *testWriter) selectField(path string) string {
 	}
 
 	if reason := w.incomparable(t, map[types.Type]bool{}); reason != "" {
-		field := strings.TrimPrefix(expr, w.state+".")
-		w.check(fmt.Errorf("reflect.DeepEqual cannot compare %s, which holds %s", field, reason))
+		field := strings.TrimPrefix(expr, w.stateName+".")
+		w.noteError(fmt.Errorf("reflect.DeepEqual cannot compare %s, which holds %s", field, reason))
 	}
 	return expr
 }
 
-// incomparable returns a part of t that differs between any two instances, or "".
+// incomparable describes a part of t for which reflect.DeepEqual would tell even correct instances apart, such as "a
+// function". It returns "" if there is none.
 func (w *testWriter) incomparable(t types.Type, seen map[types.Type]bool) string {
 	if seen[t] || gotypes.IsNamed(t, "time", "Time") {
 		return ""
@@ -207,11 +223,12 @@ func (w *testWriter) incomparable(t types.Type, seen map[types.Type]bool) string
 	return ""
 }
 
-// writeRestore writes the calls on the state and on the instance other, which gets the state's snapshot on the way.
+// writeRestore writes the calls on two instances. The instance named other misses the calls from Comparison.Lag up to
+// Comparison.Save, and then restores a snapshot of the first instance.
 func (w *testWriter) writeRestore(other string) {
 	s, c := w.scenario, w.scenario.Comparison
 	if w.pkg.Snapshot == nil {
-		w.check(errors.New("the package has changed: it lacks Snapshot or Restore"))
+		w.noteError(errors.New("the package has changed: it lacks Snapshot or Restore"))
 		return
 	}
 	w.writeStart()
@@ -226,7 +243,7 @@ func (w *testWriter) writeRestore(other string) {
 		wait(i, call.Time)
 
 		if i >= c.Save && i == len(s.Calls)-1 && s.Property == "" {
-			want := w.resultsOfLast(w.state, call)
+			want := w.resultsOfLast(w.stateName, call)
 			w.printf("want, got := %s, %s", want, w.resultsOfLast(other, call))
 			w.printf("if !%s(got, want) {\n%s.Fatalf(%q, want, got)\n}", w.std("reflect", "DeepEqual"), w.testName,
 				differenceMark+"%+v in the original, %+v after Restore")
@@ -237,10 +254,11 @@ func (w *testWriter) writeRestore(other string) {
 		}
 		w.writeQuietCall(call)
 	}
+
 	if c.Save == len(s.Calls) {
 		w.writeTransfer(other, wait)
 	}
-	w.useKept()
+	w.discardUnusedVariables()
 
 	if s.Property != "" {
 		fn := w.method(s.Property)
@@ -252,25 +270,26 @@ func (w *testWriter) writeRestore(other string) {
 	}
 }
 
-// writeTransfer writes the calls of Snapshot on the state, and of Restore on the instance other.
+// writeTransfer writes the calls of Snapshot on the first instance, and of Restore on the instance named other.
 func (w *testWriter) writeTransfer(other string, wait func(int, time.Time)) {
 	c := w.scenario.Comparison
 	saved := w.declare("saved")
 	w.printf("\n// The other instance gets a snapshot.\nvar %s %s", saved, w.std("bytes", "Buffer"))
 	wait(c.Save, c.SavedAt)
 
+	// Snapshot returns bytes or a reader, or else it takes a writer.
 	switch params := gotypes.Params(w.pkg.Snapshot); {
 	case len(params) == 0:
 		use := saved + ".Write(v)"
 		if results, _ := gotypes.Results(w.pkg.Snapshot); !gotypes.IsByteSlice(results[0]) {
-			use = w.checked("_, err := "+saved+".ReadFrom(v)", "Snapshot")
+			use = w.fatalOnError("_, err := "+saved+".ReadFrom(v)", "Snapshot")
 		}
-		w.writePairCall(w.state, w.pkg.Snapshot, "", use)
+		w.writeMethodCall(w.stateName, w.pkg.Snapshot, "", use)
 	case gotypes.IsStream(params[0].Type(), "WriteCloser"):
-		w.writePairCall(w.state, w.pkg.Snapshot, fmt.Sprintf("struct {\n%s\n%s\n}{&%s, %s(nil)}", w.std("io", "Writer"),
-			w.std("io", "Closer"), saved, w.std("io", "NopCloser")), "")
+		w.writeMethodCall(w.stateName, w.pkg.Snapshot, fmt.Sprintf("struct {\n%s\n%s\n}{&%s, %s(nil)}",
+			w.std("io", "Writer"), w.std("io", "Closer"), saved, w.std("io", "NopCloser")), "")
 	default:
-		w.writePairCall(w.state, w.pkg.Snapshot, "&"+saved, "")
+		w.writeMethodCall(w.stateName, w.pkg.Snapshot, "&"+saved, "")
 	}
 
 	wait(c.Save, c.RestoredAt)
@@ -283,11 +302,12 @@ func (w *testWriter) writeTransfer(other string, wait func(int, time.Time)) {
 	} else if gotypes.IsByteSlice(t) {
 		arg = saved + ".Bytes()"
 	}
-	w.writePairCall(other, w.pkg.Restore, arg, "")
+	w.writeMethodCall(other, w.pkg.Restore, arg, "")
 }
 
-// writePairCall writes a call of Snapshot or Restore. use, unless it is "", is the statement that takes its result v.
-func (w *testWriter) writePairCall(instance string, fn *types.Func, arg, use string) {
+// writeMethodCall writes a call of fn, which is Snapshot or Restore. use, unless it is "", is a statement that consumes
+// the result, under the name v.
+func (w *testWriter) writeMethodCall(instance string, fn *types.Func, arg, use string) {
 	args := []string{arg}
 	if len(gotypes.Params(fn)) < fn.Signature().Params().Len() {
 		args = []string{w.std("context", "Background()"), arg}
@@ -296,18 +316,18 @@ func (w *testWriter) writePairCall(instance string, fn *types.Func, arg, use str
 
 	switch results, fails := gotypes.Results(fn); {
 	case use != "" && fails:
-		w.printf("%s else {\n%s\n}", w.checked("v, err := "+call, fn.Name()), use)
+		w.printf("%s else {\n%s\n}", w.fatalOnError("v, err := "+call, fn.Name()), use)
 	case use != "":
 		w.printf("v := %s\n%s", call, use)
 	case fails:
-		w.printf("%s", w.checked(strings.Repeat("_, ", len(results))+"err := "+call, fn.Name()))
+		w.printf("%s", w.fatalOnError(strings.Repeat("_, ", len(results))+"err := "+call, fn.Name()))
 	default:
 		w.printf("%s", call)
 	}
 }
 
-// checked returns a statement that fails the test if an assignment sets err.
-func (w *testWriter) checked(assignment, method string) string {
+// fatalOnError returns an if statement that runs an assignment to err, and fails the test if err is not nil.
+func (w *testWriter) fatalOnError(assignment, method string) string {
 	return fmt.Sprintf("if %s; err != nil {\n%s.Fatalf(%q, err)\n}", assignment, w.testName,
 		differenceMark+method+": %v")
 }

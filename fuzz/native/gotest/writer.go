@@ -16,15 +16,17 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// Scenario is a failure of a program, as a list of calls.
+// Scenario is a failure of a program, as a list of calls. It is the input from which WriteTest generates a Go test.
 type Scenario struct {
 	// Description says what fails, for the test's comment.
 	Description string
-	// Start is the time of the installation, and Arg its argument.
+	// Start is the time at which New is called.
 	Start time.Time
-	Arg   []byte
-	// Calls are the updates that took effect. A call that trapped was undone, so it belongs here only as the last of a
-	// scenario without a Property; that one may also be a query. So may a call to whose reply another refers.
+	// Arg is the argument of New.
+	Arg []byte
+	// Calls are the updates that took effect, and any other call to whose reply a later call refers. A call that
+	// trapped was undone, so it appears only as the last call of a scenario without a Property. That last call may also
+	// be a query.
 	Calls []ScenarioCall
 	// Property is the module's name of the property that fails, or "" if the last call panics.
 	Property string
@@ -40,19 +42,21 @@ type Scenario struct {
 type ScenarioCall struct {
 	// Step is the number by which the failure's description refers to the call.
 	Step int
-	// Time is the time of its round.
+	// Time is the time of the call's round.
 	Time time.Time
-	// Method is the module's name of the method, and Arg its argument in Candid or JSON.
+	// Method is the method's name in the module.
 	Method string
-	Arg    []byte
-	// Reply shows where the values that later calls refer to are within JSON values. It may be nil.
+	// Arg is the argument, in Candid or JSON.
+	Arg []byte
+	// Reply is the call's reply in the failure, or nil. It locates the values within JSON that later calls refer to.
 	Reply []byte
 	// References name the values in Arg that came from the replies of earlier calls.
 	References []ScenarioReference
 	// Comment, unless it is "", says what the argument's bytes mean.
 	Comment string
-	// Times, if it is above 1, repeats the call, each time Every later.
+	// Times, if it is above 1, is how often the call is made.
 	Times int
+	// Every is the time between those repetitions.
 	Every time.Duration
 }
 
@@ -64,7 +68,8 @@ var bubbleEpoch = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // testStyle has the choices of a test that do not come from its scenario.
 type testStyle struct {
-	name string // of the function
+	// name is the name of the test function.
+	name string
 	// leavesGoroutines is set if the program keeps goroutines waiting, for which testing/synctest panics.
 	leavesGoroutines bool
 }
@@ -74,13 +79,18 @@ type testWriter struct {
 	literals
 	testStyle
 	scenario *Scenario
-	body     strings.Builder
-	// inBubble is set if the test runs in virtual time.
+	// body collects the statements of the test function.
+	body strings.Builder
+	// inBubble is set if the test runs in a bubble of testing/synctest, and so in virtual time.
 	inBubble bool
-	// The names of the state and of the closures.
-	state, at, verify string
-	// outcome names the closure that describes an error. It is "" until a call needs it.
-	outcome string
+	// stateName is the name of the variable for the program's state.
+	stateName string
+	// atName is the name of the closure that sleeps until a given time after Scenario.Start.
+	atName string
+	// checkName is the name of the closure that checks the property.
+	checkName string
+	// outcomeName is the name of the closure that describes an error. It is "" until a call needs the closure.
+	outcomeName string
 }
 
 // writeTest returns the source of a test that plays a scenario on the program.
@@ -94,8 +104,8 @@ func writeTest(pkg *gobuild.Package, scenario *Scenario, style testStyle) ([]byt
 		return nil, errors.New("it begins before the year 2000, and the clock of testing/synctest cannot go back")
 	}
 
-	w.testName, w.state = w.declare("t"), w.declare("s")
-	w.at, w.verify = w.declare("at"), w.declare("check")
+	w.testName, w.stateName = w.declare("t"), w.declare("s")
+	w.atName, w.checkName = w.declare("at"), w.declare("check")
 
 	var body string
 	if scenario.Comparison != nil {
@@ -106,7 +116,7 @@ func writeTest(pkg *gobuild.Package, scenario *Scenario, style testStyle) ([]byt
 		w.writeStart()
 		w.writeCheck()
 		w.writeCalls()
-		body = w.bubbled(w.body.String())
+		body = w.wrapInBubble(w.body.String())
 	}
 	if w.literals.err != nil {
 		return nil, w.literals.err
@@ -140,23 +150,24 @@ func (w *testWriter) printf(format string, args ...any) { fmt.Fprintf(&w.body, f
 func (w *testWriter) method(name string) *types.Func {
 	fn := w.pkg.Methods[name]
 	if fn == nil {
-		w.check(fmt.Errorf("the package has no method %q", name))
+		w.noteError(fmt.Errorf("the package has no method %q", name))
 		return w.pkg.New
 	}
 	return fn
 }
 
+// writeStart advances the virtual clock, if there is one, to the scenario's start, and creates the state.
 func (w *testWriter) writeStart() {
 	if w.inBubble {
 		w.printf("// The clock is virtual, so waiting takes no time.")
-		w.printf("%s := func(d %s) { %s(%s(%s.Add(d))) }", w.at, w.std("time", "Duration"), w.std("time", "Sleep"),
+		w.printf("%s := func(d %s) { %s(%s(%s.Add(d))) }", w.atName, w.std("time", "Duration"), w.std("time", "Sleep"),
 			w.std("time", "Until"), w.time(w.scenario.Start))
-		w.printf("%s(0)\n", w.at)
+		w.printf("%s(0)\n", w.atName)
 	}
-	w.writeNew(w.state)
+	w.writeNew(w.stateName)
 }
 
-// writeNew declares a new instance.
+// writeNew writes a call of New, and declares a variable with the given name for the instance.
 func (w *testWriter) writeNew(name string) {
 	call := "New(" + w.arguments(w.pkg.New, w.scenario.Arg, w.pkg.Options) + ")"
 	if _, fails := gotypes.Results(w.pkg.New); !fails {
@@ -169,18 +180,18 @@ func (w *testWriter) writeNew(name string) {
 // failureMark begins the message with which a test fails for a property.
 const failureMark = "the property is false "
 
-// writeCheck declares the closure that follows each call.
+// writeCheck declares the closure that fails the test if the scenario's property is false.
 func (w *testWriter) writeCheck() {
 	if w.scenario.Property == "" {
 		return
 	}
 
-	w.printf("%s := func(step int) {\n%s.Helper()", w.verify, w.testName)
+	w.printf("%s := func(step int) {\n%s.Helper()", w.checkName, w.testName)
 	if w.inBubble {
 		w.printf("%s", w.std("testing/synctest", "Wait()"))
 	}
 	fn := w.method(w.scenario.Property)
-	call := w.state + "." + fn.Name() + "(" + w.arguments(fn, nil, false) + ")"
+	call := w.stateName + "." + fn.Name() + "(" + w.arguments(fn, nil, false) + ")"
 	message := failureMark + "after step %d: " + fn.Name()
 	if _, fails := gotypes.Results(fn); fails {
 		w.printf("if err := %s; err != nil {\n%s.Fatalf(%q, step, err)\n}", call, w.testName, message+": %v")
@@ -190,14 +201,15 @@ func (w *testWriter) writeCheck() {
 	w.printf("}")
 }
 
+// writeCalls writes the scenario's calls, with their waits and the checks of the property.
 func (w *testWriter) writeCalls() {
-	// A property at rest need not hold in between.
+	// Only an invariant is checked after each call. A property at rest need not hold before the end.
 	property := w.scenario.Property
 	checksEach := strings.HasPrefix(property, "invariant")
 	now, step := w.scenario.Start, 0
 	wait := func(until time.Time) {
 		if w.inBubble && until.After(now) {
-			w.printf("%s(%s)", w.at, w.duration(until.Sub(w.scenario.Start)))
+			w.printf("%s(%s)", w.atName, w.duration(until.Sub(w.scenario.Start)))
 			now = until
 		}
 	}
@@ -209,19 +221,20 @@ func (w *testWriter) writeCalls() {
 		w.writeCall(c)
 		switch {
 		case checksEach:
-			w.printf("%s(%d)", w.verify, step)
+			w.printf("%s(%d)", w.checkName, step)
 		case w.inBubble:
 			w.printf("%s", w.std("testing/synctest", "Wait()"))
 		}
 	}
 
-	w.useKept()
+	w.discardUnusedVariables()
 
+	// Check at the end too, unless the check after the last call has seen the final state and time.
 	checked := checksEach && len(w.scenario.Calls) > 0 && !(w.inBubble && w.scenario.End.After(now))
 	if property != "" && !checked {
 		w.printf("")
 		wait(w.scenario.End)
-		w.printf("%s(%d)", w.verify, step)
+		w.printf("%s(%d)", w.checkName, step)
 	}
 }
 
@@ -230,20 +243,21 @@ func (w *testWriter) writeTitle(c ScenarioCall) {
 	w.body.WriteString("\n" + wrapComment(title))
 }
 
-// useKept lets the test compile although no call has used a kept variable.
-func (w *testWriter) useKept() {
-	for _, k := range w.kept {
+// discardUnusedVariables writes "_ = name" for each variable that no call has used, so that the test compiles.
+func (w *testWriter) discardUnusedVariables() {
+	for _, k := range w.variables {
 		if !k.used {
 			w.printf("_ = %s", k.name)
 		}
 	}
 }
 
+// writeCall writes a call on the state, and logs its results.
 func (w *testWriter) writeCall(c ScenarioCall) {
-	fn, call := w.method(c.Method), w.callOn(w.state, c)
+	fn, call := w.method(c.Method), w.callOn(w.stateName, c)
 
 	switch {
-	case w.writeKeeping(c, fn, call):
+	case w.writeCallWithVariables(c, fn, call):
 	case c.Times > 1: // a line for each repetition would hide the other steps
 		w.repeat(c, call)
 		w.printf("%s", w.logf(fmt.Sprintf("%s, %d times", w.logLabel(c, call), c.Times)))
@@ -272,8 +286,8 @@ const blockedGoroutines = "blocked goroutines remain"
 
 func (w *testWriter) param() string { return w.testName + " *" + w.std("testing", "T") }
 
-// bubbled returns statements that run body in virtual time, if the test needs that.
-func (w *testWriter) bubbled(body string) string {
+// wrapInBubble returns statements that run body in virtual time, if the test needs that.
+func (w *testWriter) wrapInBubble(body string) string {
 	if w.inBubble {
 		body = fmt.Sprintf("%s(%s, func(%s) {\n%s})\n", w.std("testing/synctest", "Test"), w.testName, w.param(), body)
 	}
@@ -287,8 +301,8 @@ func (w *testWriter) bubbled(body string) string {
 
 // file returns the whole file for the body of the test.
 func (w *testWriter) file(body string) []byte {
-	// The line sets the file's version of Go, by which go test vets its uses of the standard library. So it must raise
-	// that of an older go.mod, and never lower another.
+	// A build constraint sets the file's version of Go, against which go test vets its uses of the standard library. So
+	// the constraint is added to raise the version of an older go.mod, and never to lower a newer one.
 	var header string
 	if w.pkg.HasOlderLanguage() {
 		header = gobuild.LanguageVersion
@@ -300,7 +314,8 @@ func (w *testWriter) file(body string) []byte {
 		w.importBlock(), comment, w.name, param, body)
 }
 
-// wrapComment returns text as a comment. The text may be the program's, so nothing in it can end the comment.
+// wrapComment returns text as a wrapped comment. The text may come from the program, so it is cut and stripped of
+// control characters: nothing in it can end the comment.
 func wrapComment(text string) string {
 	const width, maxBytes = 110, 1000
 	isSpace := func(r rune) bool { return !unicode.IsGraphic(r) || unicode.IsSpace(r) }
