@@ -9,6 +9,10 @@
 //	gotest                                            turns a failure into a plain Go test
 //	       ╰── wire ──╯                               what the two sides exchange
 //
+// The user's module cannot import Lockstep, so the packages on the right are copied into it, through an overlay: a set
+// of files that the go command sees in place of, or in addition to, those on disk (overlay.go). The test binary then
+// runs as a Process in the sandbox (process.go).
+//
 // # Invariants
 //
 //   - The user's code runs only in the sandbox, apart from a record.Command, which the user has named.

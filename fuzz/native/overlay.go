@@ -20,26 +20,31 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/clientjson"
 )
 
+// This file builds the overlay of a user's test binary: a map from paths to the contents that the go command sees
+// there. It has the user's files with inserted calls, and copies of the support packages that those calls need.
+
 // supportFiles has the source of the packages that are compiled into the user's test binary.
 //
 //go:embed wire/*.go record/tap/*.go search/remix/*.go search/probe/*.go
 var supportFiles embed.FS
 
 const (
-	// The user's module cannot import the packages below ownParent, so it gets copies of them in supportDir.
-	ownParent  = "github.com/lockstep-raft/lockstep/"
+	// lockstepPrefix begins the import paths of Lockstep, which the user's module cannot import.
+	lockstepPrefix = "github.com/lockstep-raft/lockstep/"
+	// supportDir is the folder in the user's module for the copies of the support packages.
 	supportDir = "lockstep_support"
 	// MachineFolder is the folder in the user's module for the packages that a raft.FSM's test binary gains. The
 	// underscore hides it from the pattern ./... .
 	MachineFolder = "_lockstep"
 )
 
-// SupportPath returns the path under which the packages of p's module import a folder below this one.
+// SupportPath returns the import path of a support package in p's module. folder is relative to this package, for
+// example "record/tap".
 func SupportPath(p *gobuild.Package, folder string) string {
 	return path.Join(p.ModulePath, supportDir, "native", folder)
 }
 
-// SupportFile returns the path of a file in the copy of such a folder.
+// SupportFile returns the path of a file in the copy of a support package. folder is as in SupportPath.
 func SupportFile(p *gobuild.Package, folder, name string) string {
 	return filepath.Join(p.ModuleDir, supportDir, "native", folder, name)
 }
@@ -50,8 +55,9 @@ type Insertion struct {
 	Text string
 }
 
-// Instrument returns the files for gobuild.TestBuild in which each file of p's module has the insertions that edit
-// returns for it. Those may use the package in a folder below this one, as "lockstep_" and its name.
+// Instrument returns an overlay for gobuild.TestBuild in which each file of p's module has the insertions that edit
+// returns for it. An edited file imports the support package in folder as "lockstep_" and its name, so an insertion can
+// call, for example, lockstep_tap.Enter.
 func Instrument(p *gobuild.Package, folder string, edit func(*ast.File) []Insertion) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	if err := cmp.Or(addSupport(files, p), addJSONHeaders(files, p)); err != nil {
@@ -74,7 +80,7 @@ func Instrument(p *gobuild.Package, folder string, edit func(*ast.File) []Insert
 			if err != nil {
 				return nil, err
 			}
-			if len(text) != file.Size() {
+			if len(text) != file.Size() { // the positions would be wrong
 				return nil, fmt.Errorf("%s has changed", file.Name())
 			}
 			files[file.Name()] = Insert(file, text, append(insertions, Insertion{syntax.Name.End(), imported}))
@@ -94,11 +100,12 @@ func Insert(file *token.File, text []byte, insertions []Insertion) (out []byte) 
 	return append(out, text[done:]...)
 }
 
-// addSupport adds the copies of supportFiles and of the packages that they import.
+// addSupport adds copies of supportFiles, and of the packages of Lockstep that they import. It rewrites the imports to
+// refer to the copies.
 func addSupport(files map[string][]byte, p *gobuild.Package) error {
 	copies := `"` + p.ModulePath + "/" + supportDir + "/"
-	imports := strings.NewReplacer(`"`+ownParent+"fuzz/", copies, `"`+ownParent+"goprogram/", copies,
-		`"`+ownParent+"chaos/", copies)
+	imports := strings.NewReplacer(`"`+lockstepPrefix+"fuzz/", copies, `"`+lockstepPrefix+"goprogram/", copies,
+		`"`+lockstepPrefix+"chaos/", copies)
 
 	copyTree := func(source fs.FS, root, parent string) error {
 		return fs.WalkDir(source, root, func(name string, e fs.DirEntry, err error) error {
@@ -111,6 +118,7 @@ func addSupport(files map[string][]byte, p *gobuild.Package) error {
 			return err
 		})
 	}
+
 	if err := copyTree(supportFiles, ".", "native"); err != nil {
 		return err
 	}
@@ -123,7 +131,8 @@ func addSupport(files map[string][]byte, p *gobuild.Package) error {
 	return copyTree(goprogram.Copied, "guest/rename", "")
 }
 
-// addJSONHeaders adds a file to package wire, which tells it where the messages of p have JSON values.
+// addJSONHeaders adds a generated file to the copy of package wire. The file fills in wire.JSONHeaders for each method
+// of p whose argument or reply holds a JSON value.
 func addJSONHeaders(files map[string][]byte, p *gobuild.Package) error {
 	d, err := candid.Parse(p.Candid)
 	if err != nil {
@@ -138,7 +147,8 @@ func addJSONHeaders(files map[string][]byte, p *gobuild.Package) error {
 
 	file := []byte(gobuild.LanguageVersion + "package wire\n\nfunc init() {\nLinkJSONValues()\n")
 	for _, name := range slices.Sorted(maps.Keys(d.Methods)) {
-		if args, results := header(d.Methods[name].Args), header(d.Methods[name].Results); args != nil || results != nil {
+		args, results := header(d.Methods[name].Args), header(d.Methods[name].Results)
+		if args != nil || results != nil {
 			file = fmt.Appendf(file, "JSONHeaders[%q] = Headers{Args: %q, Results: %q}\n", name, args, results)
 		}
 	}
@@ -146,7 +156,7 @@ func addJSONHeaders(files map[string][]byte, p *gobuild.Package) error {
 	return nil
 }
 
-// AddOneofs adds a test file to the package own, which makes the cases of p's oneofs known to package wire.
+// AddOneofs adds a test file to the package own, which registers the cases of p's protobuf oneofs with package wire.
 func AddOneofs(files map[string][]byte, p *gobuild.Package, own gobuild.OwnPackage) {
 	if len(p.Oneofs) == 0 {
 		return

@@ -13,27 +13,32 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
-// These limit the memory of a process, and each file that it writes.
-const maxBytes, maxServerBytes = 1 << 30, 4 << 30
+const (
+	// maxBytes limits the memory of a process, and each file that it writes (see sandbox.Command.MaxBytes).
+	maxBytes = 1 << 30
+	// maxServerBytes replaces maxBytes for a process with a ServerDir.
+	maxServerBytes = 4 << 30
+)
 
 // Process is one run of a binary in the sandbox, with an empty environment and a folder of its own.
 type Process struct {
-	// Binary is an absolute path. The folder is made beside it.
+	// Binary is an absolute path. The folder of the process is created in the same directory.
 	Binary string
 	Args   []string
-	// Env has the variables that it gets all the same.
+	// Env has variables to add to the empty environment, as "key=value".
 	Env []string
 	// ServerDir, unless it is "", is the directory of a server's package. The process then runs there, with more
 	// memory, with PATH and a HOME, and with what sandbox.Command.Server allows.
 	ServerDir string
-	// InCopy makes it run in a copy of ServerDir, in which it may write.
+	// InCopy makes the process run in a copy of ServerDir, in which it may write.
 	InCopy bool
-	// Timeout is the time after which it is killed.
+	// Timeout is the time after which the process is killed.
 	Timeout time.Duration
-	// Output receives what it prints, and may be nil.
+	// Output receives the standard output and error. It may be nil.
 	Output io.Writer
-	// Inputs has the files to put into the folder, and Outputs the most bytes to read back from each.
-	Inputs  map[string][]byte
+	// Inputs has the contents of the files to put into the folder, by name.
+	Inputs map[string][]byte
+	// Outputs names the files to read back from the folder, each with the most bytes to read.
 	Outputs map[string]int64
 }
 
@@ -41,15 +46,17 @@ type Process struct {
 type Exit struct {
 	sandbox.Result
 	TimedOut bool
-	// NeedsCopy is set if it was denied a change in Process.ServerDir.
+	// NeedsCopy is set if the sandbox denied a change in Process.ServerDir, which Process.InCopy would allow.
 	NeedsCopy bool
-	// Files has those of Process.Outputs that it has written.
+	// Files has the contents of Process.Outputs. A file that the process has not written is nil.
 	Files map[string][]byte
 
+	// maxBytes is the limit of memory that the process had.
 	maxBytes uint64
 }
 
-// Run runs the process. Its failure is no error. If the host has no sandbox, the error wraps sandbox.ErrUnavailable.
+// Run runs the process, and removes its folder afterwards. A process that fails is described by Exit, and is not an
+// error. If the host has no sandbox, the error wraps sandbox.ErrUnavailable.
 func (p Process) Run(ctx context.Context) (exit Exit, err error) {
 	dir, err := os.MkdirTemp(filepath.Dir(p.Binary), "run-")
 	if err != nil {
@@ -64,7 +71,7 @@ func (p Process) Run(ctx context.Context) (exit Exit, err error) {
 
 	command := p.command(dir)
 	if p.ServerDir != "" {
-		resolved, err := filepath.EvalSymlinks(p.ServerDir) // as the paths of denials are
+		resolved, err := filepath.EvalSymlinks(p.ServerDir) // the sandbox reports denials with resolved paths
 		if err == nil && p.InCopy {
 			command.WorkDir, err = copyPackage(resolved, filepath.Join(dir, ".copy"))
 		}
@@ -87,7 +94,7 @@ func (p Process) Run(ctx context.Context) (exit Exit, err error) {
 
 	exit.Files = map[string][]byte{}
 	for name, limit := range p.Outputs {
-		exit.Files[name] = readStart(filepath.Join(dir, name), limit)
+		exit.Files[name] = readPrefix(filepath.Join(dir, name), limit)
 	}
 	return exit, err
 }
@@ -104,8 +111,9 @@ func (p Process) command(dir string) sandbox.Command {
 	return c
 }
 
-// readStart returns what can be read of a file, up to a limit. The process may have done anything to it.
-func readStart(path string, limit int64) []byte {
+// readPrefix returns at most limit bytes from the beginning of a file. It ignores errors, since the process may have
+// done anything to the file.
+func readPrefix(path string, limit int64) []byte {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil
@@ -115,7 +123,8 @@ func readStart(path string, limit int64) []byte {
 	return contents
 }
 
-// Failure says why the process has not succeeded, as the end of a sentence about it. It returns "" if it has.
+// Failure returns the reason why the process has not succeeded, such as "did not end in time", or "" if it has
+// succeeded. The reason completes a sentence whose subject is the process.
 func (e Exit) Failure() string {
 	switch {
 	case e.Succeeded:

@@ -8,18 +8,22 @@ import (
 	"slices"
 )
 
-// These limit a copy of a package's directory, since each process gets its own.
+// Some tests write in their package's directory, which the sandbox denies. This file makes a private copy of that
+// directory for them (see Process.InCopy).
+
+// These limit the bytes and the directory entries of a copy, since each process gets its own.
 const maxCopiedBytes, maxCopiedEntries = 16 << 20, 2000
 
-// copyPackage copies the directory dir, whose path has no links, to the same path below parent, and returns that.
+// copyPackage copies the directory dir, whose path has no links, to the same path below parent, and returns the copy.
 // Files beyond the limits, and the rest of the checkout, become symbolic links. The sandbox denies writes through them.
 func copyPackage(dir, parent string) (string, error) {
-	c := &copier{parent: parent, bytes: maxCopiedBytes, entries: maxCopiedEntries}
+	c := &copier{parent: parent, bytesLeft: maxCopiedBytes, entriesLeft: maxCopiedEntries}
 	entries, err := os.ReadDir(dir)
 	if err == nil {
 		err = c.copyDir(dir, entries)
 	}
 
+	// Link to the siblings at each level up to the checkout's root, so that relative paths such as ../testdata work.
 	for child, root := dir, checkoutRoot(dir); child != root && err == nil; child = filepath.Dir(child) {
 		siblings, _ := os.ReadDir(filepath.Dir(child)) // a test could not list them either
 		for _, e := range siblings {
@@ -45,17 +49,20 @@ func checkoutRoot(dir string) string {
 	}
 }
 
-// copier copies files to their paths below parent. bytes and entries are the rest of its limits.
+// copier copies files to the same absolute paths below parent.
 type copier struct {
-	parent  string
-	bytes   int64
-	entries int
+	parent string
+	// bytesLeft is the number of bytes that may still be copied.
+	bytesLeft int64
+	// entriesLeft is the number of directory entries that may still be created.
+	entriesLeft int
 }
 
+// copyDir copies the directory dir, which has the given entries.
 func (c *copier) copyDir(dir string, entries []fs.DirEntry) error {
-	c.entries -= len(entries)
+	c.entriesLeft -= len(entries)
 
-	// Other packages must not use up the limits before the files that tests need.
+	// Copy files first, and then testdata. Subdirectories with other packages must not use up the limits before them.
 	rank := func(e fs.DirEntry) int {
 		switch {
 		case !e.IsDir():
@@ -80,16 +87,17 @@ func (c *copier) copy(from string) error {
 	switch info, err := os.Lstat(from); {
 	case err != nil, info.Name() == ".git", from == c.parent: // TMPDIR may be in the package
 	case info.IsDir():
-		if entries, err := os.ReadDir(from); err == nil && len(entries) <= c.entries {
+		if entries, err := os.ReadDir(from); err == nil && len(entries) <= c.entriesLeft {
 			return c.copyDir(from, entries)
 		}
-	case info.Mode().IsRegular() && info.Size() <= c.bytes:
+	case info.Mode().IsRegular() && info.Size() <= c.bytesLeft:
 		if contents, err := os.ReadFile(from); err == nil {
-			c.bytes -= info.Size()
+			c.bytesLeft -= info.Size()
 			return os.WriteFile(to, contents, info.Mode().Perm())
 		}
 	}
 
-	target, _ := os.Readlink(from) // it is "" for any other file
+	// A symbolic link keeps its target. Anything else becomes a link to the original.
+	target, _ := os.Readlink(from)
 	return os.Symlink(cmp.Or(target, from), to)
 }

@@ -9,7 +9,11 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 )
 
-// Headers are the Candid headers of a method's messages. Each is "" unless it has a JSON value (see codec.JSONField).
+// Some Go values, such as an any or a type with its own UnmarshalJSON, are sent as JSON text inside the Candid message
+// (see codec.JSONField). This file encodes such JSON values as a module does.
+
+// Headers are the Candid headers of a method's argument and reply, which show where the JSON values are. The header of
+// a message without a JSON value is "".
 type Headers struct{ Args, Results string }
 
 // JSONHeaders has the Headers of the program's methods. A generated file fills it in, and calls LinkJSONValues.
@@ -22,26 +26,31 @@ func LinkJSONValues() {
 	codec.JSONValues.Unmarshal = unmarshal
 }
 
+// unmarshal is json.Unmarshal, except that it refuses unknown fields.
 func unmarshal(text []byte, pointer any) error {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	return d.Decode(pointer)
 }
 
-// layout says which parts of a list of values are JSON values, as codec.UseJSONValues takes it.
+// layout says which parts of a method's arguments or results are JSON values.
 type layout struct {
-	header    string
+	// header is a field of Headers.
+	header string
+	// inVariant is set if header declares a variant whose first case has the values, as for a method that returns an
+	// error.
 	inVariant bool
 }
 
-// typedLayout has the types of the values too, as the parameters of a function. A test may instantiate a generic state
-// with other types than the program does, so such lists share no codecs.
+// typedLayout is the key of jsonCodecs. It includes the Go types, since a test may instantiate a generic state with
+// other types than the program does.
 type typedLayout struct {
 	layout
+	// params is a function type whose parameters are the types of the values. Unlike a slice, it is comparable.
 	params reflect.Type
 }
 
-// jsonCodecs is guarded by typesMu.
+// jsonCodecs caches the codecs of lists that hold JSON values. It is guarded by typesMu.
 var jsonCodecs = map[typedLayout][]*codec.Type{}
 
 // codecs returns the codec of each value.
@@ -62,6 +71,7 @@ func (l layout) codecs(values []reflect.Value) (list []*codec.Type) {
 	typesMu.Lock()
 	defer typesMu.Unlock()
 	if jsonCodecs[key] == nil {
+		// UseJSONValues modifies the codecs, so this list cannot share those of CodecOf.
 		own := codec.Types{Cases: types.Cases}
 		for _, t := range params {
 			list = append(list, own.Of(t))
@@ -93,14 +103,15 @@ func argumentText(v reflect.Value) ([]byte, error) {
 	return unquoted(text), nil
 }
 
-// resultText returns the text of a JSON value in a reply. If there is none, the rest of the reply still offers values.
+// resultText returns the text of a JSON value in a reply. It ignores a value that does not marshal, so that the search
+// can still use the other values of the reply.
 func resultText(v reflect.Value) ([]byte, error) {
 	text, _ := codec.MarshalValue(v)
 	return unquoted(text), nil
 }
 
-// unquoted returns a JSON string without its quotes, if that text means the same. The search then sees that an ID in
-// an any equals one in a string.
+// unquoted returns a JSON string without its quotes, unless the result would be empty or valid JSON of another meaning.
+// The search then sees that an ID in an any equals the same ID in a string.
 func unquoted(text []byte) []byte {
 	var s string
 	if json.Unmarshal(text, &s) != nil || s == "" || json.Valid([]byte(s)) {

@@ -2,40 +2,48 @@ package wire
 
 import "time"
 
+// This file has the protocol of the native search: package proposal writes a Request, starts the test binary, and reads
+// the Reports that package remix writes.
+
 // The files in the folder of a process.
 const (
 	// LogFile has the calls of a test, or those of the sequence that a search is running.
 	LogFile = "lockstep-calls"
-	// RequestFile has a Request in JSON, and ReportFile a series of Reports.
+	// RequestFile has a Request in JSON.
 	RequestFile = "lockstep-request"
-	ReportFile  = "lockstep-report"
+	// ReportFile has a series of Reports in JSON.
+	ReportFile = "lockstep-report"
 )
 
 // MaxLogBytes limits LogFile.
 const MaxLogBytes = 4 << 20
 
-// Request describes one process of a search.
+// Request tells one process of the native search what to do.
 type Request struct {
 	Seed uint64
-	// Steps and Duration end the search, whichever comes first. Without Steps, it only replays the tests.
-	Steps    uint64
+	// Steps ends the search after that many steps. With 0, the search only replays the tests.
+	Steps uint64
+	// Duration ends the search after that much real time, even if steps are left.
 	Duration time.Duration
 
-	// Places has the types to which Methods refer.
+	// Places describes the types of all arguments and results. Methods and other places refer to them by index.
 	Places  []Place
 	Methods []Method
-	// Invariants and AtRest name the properties to check.
-	Invariants, AtRest []string
+	// Invariants names the properties to check after each step.
+	Invariants []string
+	// AtRest names the properties to check at the end of each sequence.
+	AtRest []string
 	// StopAtPanic makes a panic end the search, as a false property does.
 	StopAtPanic bool
-	// KeepsEnums leaves out the calls in which a closed place has none of its constants.
+	// KeepsEnums leaves out each call in which a Place that is Closed has a value other than its constants.
 	KeepsEnums bool
 	// KnownPanics has the Failure.Key of panics that are not to be proposed again.
 	KnownPanics []string
 
-	// Start is the time of the installation, in nanoseconds since 1970, and Init the argument of New.
+	// Start is the time at which each sequence calls New, in nanoseconds since 1970.
 	Start int64
-	Init  []byte
+	// Init is the argument of New, with its header.
+	Init []byte
 	// Workload precedes every sequence. Its arguments have their headers.
 	Workload []Call
 	// MaxWait limits a wait. With 0, no time passes.
@@ -43,8 +51,9 @@ type Request struct {
 	// Durations are constants from the source that may be periods of time.
 	Durations []time.Duration
 
-	// Tests has the recorded sequences. With ProposeTests, the first report has them as they have run here.
-	Tests        [][]Call
+	// Tests has the sequences that were recorded from the unit tests.
+	Tests [][]Call
+	// ProposeTests asks for Report.Tests, before the search generates anything.
 	ProposeTests bool
 }
 
@@ -52,12 +61,14 @@ type Request struct {
 type Method struct {
 	Name  string
 	Query bool
-	// Weight is its relative frequency.
+	// Weight is the method's frequency, relative to the other methods.
 	Weight int
-	// Header begins its argument. Args and Results are places of the kind Record.
-	Header        []byte
+	// Header is the Candid header of the method's argument.
+	Header []byte
+	// Args and Results are indexes in Request.Places. Both places have the kind Record.
 	Args, Results int
-	// Fixed, unless it is empty, has the only arguments that it may get, with their headers.
+	// Fixed has the arguments that the user has prescribed, with their headers. If there are any, the method gets no
+	// others.
 	Fixed [][]byte
 }
 
@@ -79,31 +90,35 @@ const (
 	Variant
 )
 
-// Place is a parameter, a result, a field of a struct or the element of a list.
+// Place is a position in the types of the messages at which a value can occur: a parameter, a result, a field of a
+// struct or the element of a list. For example, the field Order.ID is one place, in whichever message it occurs.
 type Place struct {
 	Kind Kind
-	// Size is the number of bytes of an Integer or a Float.
+	// Size is the number of bytes of a Bool, an Integer, a Float or a Duration.
 	Size   int
 	Signed bool
-	// Parts has the indexes of its element, fields or cases in Request.Places.
+	// Parts has the places of the element, the fields or the cases, as indexes in Request.Places.
 	Parts []int
-	// Integers and Texts are the constants of its type, and those with which the code compares it.
+	// Integers and Texts are the constants of the place's type, and the constants with which the code compares the
+	// place.
 	Integers []int64
 	Texts    []string
 	// Closed is set for an enum whose unmarshaler probably refuses all other values.
 	Closed bool
 }
 
-// Report is what a search has to say. The reports of one process add up.
+// Report is a partial result of a search. The whole result is the sum of the reports of one process.
 type Report struct {
-	// Tests has the recorded sequences, and Diverged counts their calls that succeeded in the test, but not here.
-	Tests    [][]Call
+	// Tests has the recorded sequences as the search has replayed them, on its own clock.
+	Tests [][]Call
+	// Diverged counts the calls that succeeded in their test, but not in that replay.
 	Diverged int
 
 	Failures []Failure
-	// Samples are sequences in which nothing failed, those with the most to show first.
+	// Samples are sequences in which nothing failed, those that reached the most novel code first.
 	Samples []Sample
-	Steps   uint64
+	// Steps counts the steps that followed the replay of the tests.
+	Steps uint64
 	// Ended is set in the last report.
 	Ended bool
 }
@@ -116,9 +131,9 @@ type Failure struct {
 	Reason string
 	// Key is the same for failures with one cause. For a property it is Method.
 	Key string
-	// Crashed is set if it has ended the process.
+	// Crashed is set if the failure has ended the process.
 	Crashed bool
-	// Sequences each lead to it, the shortest first.
+	// Sequences has alternative sequences that end in the failure, the shortest first.
 	Sequences [][]Call
 }
 
@@ -127,7 +142,8 @@ func (f *Failure) OfProperty() bool { return f.Key == f.Method }
 
 // Sample is a generated sequence.
 type Sample struct {
-	// Feature identifies what its last call has reached, in all processes of a search. It is 0 for a random sample.
+	// Feature is a hash of the code that the last call has reached, and is the same in all processes of a search. It is
+	// 0 for a sequence that was not chosen for its coverage.
 	Feature uint64
 	Calls   []Call
 }

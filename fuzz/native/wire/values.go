@@ -9,12 +9,15 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/guest/codec"
 )
 
+// This file converts the Go values of a native call to and from Candid, with the codec that a module uses.
+
 var (
 	typesMu sync.Mutex
-	types   codec.Types
+	// types caches the codec of each Go type. It is guarded by typesMu.
+	types codec.Types
 )
 
-// AddOneofCases makes the structs that stand for the cases of protobuf oneofs known, each by a nil pointer.
+// AddOneofCases registers the structs that stand for the cases of protobuf oneofs. Each is given as a nil pointer.
 func AddOneofCases(pointers ...any) {
 	typesMu.Lock()
 	defer typesMu.Unlock()
@@ -55,10 +58,13 @@ func (l layout) appendValues(message []byte, values []reflect.Value, toJSON code
 
 var errorType = reflect.TypeFor[error]()
 
-// Reply returns Call.Reply for the results of a method, as package guest encodes them, or the error among them.
+// Reply returns Call.Reply for the results of a method, as package guest encodes them. If the results say that the call
+// has failed, it returns their error instead.
 func Reply(method string, results []reflect.Value) (reply []byte, failure error) {
 	const caseOk = 0
 	l := layout{header: JSONHeaders[method].Results}
+
+	// A method that returns an error replies with a variant, whose case Ok has the other results.
 	if last := len(results) - 1; last >= 0 && results[last].Type() == errorType {
 		if !results[last].IsNil() {
 			return nil, results[last].Interface().(error)
@@ -68,11 +74,13 @@ func Reply(method string, results []reflect.Value) (reply []byte, failure error)
 		l.inVariant = true
 	}
 
+	// A single result of type any, like that of a raft.FSM's Apply, is a failure if it holds an error. Any other value
+	// is sent as JSON text.
 	if len(results) == 1 && results[0].Kind() == reflect.Interface && results[0].Type().NumMethod() == 0 {
 		if err, ok := results[0].Interface().(error); ok && hasText(err) {
 			return nil, err
 		}
-		text, _ := json.Marshal(results[0].Interface()) // without it, the reply only offers no values
+		text, _ := json.Marshal(results[0].Interface()) // on an error, the search only lacks these values
 		reply = []byte{caseOk}
 		results = []reflect.Value{reflect.ValueOf(strings.ToValidUTF8(string(text), "\uFFFD"))}
 	}
@@ -81,7 +89,8 @@ func Reply(method string, results []reflect.Value) (reply []byte, failure error)
 	return reply, nil
 }
 
-// hasText reports whether the method Error returns. Package guest takes a result whose Error panics for a success.
+// hasText reports whether err.Error returns without a panic. Package guest counts a result whose Error panics as a
+// success.
 func hasText(err error) bool {
 	defer func() { _ = recover() }()
 	_ = err.Error()
