@@ -16,6 +16,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 )
 
+// This file handles the two optional checks of the native judge: data races and failing disk writes. If the user asks
+// for one, a search must not pass without it. A saved violation that needs one turns it on for its replay.
+
 // These are the words of --fail-on for the optional checks of the native judge. No sequence can name them.
 const (
 	ProblemRaces      = sequence.Problem(fsmlog.Races)
@@ -24,7 +27,7 @@ const (
 
 const noRacedLog = "no log ran under the race detector"
 
-// requireChecks makes the outcome undecided if a check that was asked for has judged nothing.
+// requireChecks turns a pass into an undecided outcome if a check in asked has judged nothing.
 func (o *Outcome) requireChecks(asked fsmcheck.Options) {
 	if len(o.Violations) > 0 || len(o.whyUndecided()) > 0 {
 		return
@@ -35,7 +38,7 @@ func (o *Outcome) requireChecks(asked fsmcheck.Options) {
 	}
 	if asked.FailOnDiskErrors && o.Stats.FailedWrites == 0 {
 		const clause = "no write was made to fail, so --fail-on disk-errors judged nothing"
-		if o.isReplay { // the log of another violation may write nothing
+		if o.isReplay { // the replayed log may be for another violation, and write nothing
 			o.Caveats = append(o.Caveats, clause)
 		} else {
 			o.Undecided = append(o.Undecided, clause)
@@ -43,8 +46,8 @@ func (o *Outcome) requireChecks(asked fsmcheck.Options) {
 	}
 }
 
-// CheckRace returns an error if the race detector is asked for, and it is already certain that it cannot run. It must
-// follow TakeReplay.
+// CheckRace returns an error if the flags ask for the race detector, and it is already certain that it cannot run. Call
+// it after TakeReplay.
 func (s *NativeRun) CheckRace() error {
 	const need = "--race and --fail-on races need "
 	switch {
@@ -57,6 +60,7 @@ func (s *NativeRun) CheckRace() error {
 	}
 
 	for _, a := range s.machines() {
+		// The search of the modules has not run yet, so a lack of entries means nothing.
 		if why := s.obstacle(a); why != "" && why != noValidEntry {
 			return fmt.Errorf(need+"the native run of %s, which is left out (%s)", a.Name, why)
 		}
@@ -67,7 +71,8 @@ func (s *NativeRun) CheckRace() error {
 	return nil
 }
 
-// requireRace overrules a pass unless the race detector has a verdict. Any other native run may fail with a caveat.
+// requireRace makes a passing result undecided unless the native run has judged logs under the race detector. Without
+// --race, a native run that has no verdict only adds a caveat.
 func (m *merger) requireRace() {
 	m.outcome.requireChecks(fsmcheck.Options{Race: true})
 	why := cmp.Or(m.obstacle, cmp.Or(m.outcome.whyUndecided()...))
@@ -76,7 +81,8 @@ func (m *merger) requireRace() {
 	}
 }
 
-// replayOptions returns the checks of the flags, with those that the saved violation in f needs.
+// replayOptions returns the options for replaying f: the checks that the flags select, and those that the saved
+// violation in f needs.
 func replayOptions(flags fsmcheck.Options, f *logfile.File) fsmcheck.Options {
 	return fsmcheck.Options{
 		AfterModule:      flags.AfterModule,
@@ -89,13 +95,16 @@ func replayOptions(flags fsmcheck.Options, f *logfile.File) fsmcheck.Options {
 	}
 }
 
+// isRace reports whether f is a saved data race.
 func isRace(f *logfile.File) bool { return f.Problem == fsmlog.Races || f.FailOn == fsmlog.Races }
 
+// needsFault reports whether f is a saved violation that needs a kill or a failing write.
 func needsFault(f *logfile.File) bool {
 	return f.Fault != nil || f.Problem == fsmlog.Crashes || f.Problem == fsmlog.DiskErrors
 }
 
-// skipRaces leaves the saved races out of a corpus if the package in dir cannot be built with the race detector.
+// skipRaces returns the files of a corpus without its saved races, if the package in dir cannot be built with the race
+// detector. skipped has an error for each such file.
 func skipRaces(dir string, files []*logfile.File) (others []*logfile.File, skipped []error) {
 	check := sync.OnceValue(func() error { return gobuild.CheckRace(context.Background(), dir) })
 	for _, f := range files {

@@ -15,7 +15,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
-// readReplays reads the files of --replay.
+// This file reads and writes the log files of --replay and --corpus, in the format of package logfile.
+
+// readReplays reads the logs that the values of --replay name. Each value is a file or a folder.
 func readReplays(paths []string) (files []*logfile.File, _ error) {
 	for _, path := range paths {
 		names, err := sequence.ReplayFiles(path)
@@ -34,7 +36,8 @@ func readReplays(paths []string) (files []*logfile.File, _ error) {
 	return files, nil
 }
 
-// readCorpus reads the folder of --corpus. skipped has an error for each file that is no log.
+// readCorpus reads the logs in the folder of --corpus. skipped has an error for each file that is not a valid log. A
+// file that cannot be read fails the whole call.
 func readCorpus(dir string) (files []*logfile.File, skipped []error, _ error) {
 	names, err := sequence.Files(dir)
 	if err != nil {
@@ -55,9 +58,10 @@ func readCorpus(dir string) (files []*logfile.File, skipped []error, _ error) {
 	return files, skipped, nil
 }
 
-// These begin the name of a log that a command has recorded, and of one with a generated entry.
 const (
-	recordedPrefix  = "recorded-"
+	// recordedPrefix begins the file name of a log that the user's command has recorded.
+	recordedPrefix = "recorded-"
+	// generatedPrefix begins the file name of a log with a generated entry.
 	generatedPrefix = "generated-"
 )
 
@@ -67,8 +71,8 @@ func hasRecorded(log fsmlog.Log) bool {
 	return slices.ContainsFunc(log.Entries, isRecorded)
 }
 
-// withoutMarks returns a copy of log in which no entry is marked as generated.
-func withoutMarks(log fsmlog.Log) fsmlog.Log {
+// withoutGeneratedMarks returns a copy of log in which no entry is marked as generated.
+func withoutGeneratedMarks(log fsmlog.Log) fsmlog.Log {
 	log.Entries = slices.Clone(log.Entries)
 	for i := range log.Entries {
 		log.Entries[i].IsGenerated = false
@@ -76,8 +80,9 @@ func withoutMarks(log fsmlog.Log) fsmlog.Log {
 	return log
 }
 
-// saveInCorpus writes a log to the folder, and reports whether it is new there. The name does not depend on times, so
-// the same entries are saved once, however often they are recorded.
+// saveInCorpus writes a log to the corpus folder dir, and reports whether it is new there. The file's name is prefix
+// and a hash of the entries without their times, so the same entries are saved once, however often they are recorded.
+// describe is as in fsmprogram.Program.
 func saveInCorpus(dir, prefix string, log fsmlog.Log, describe func([]byte) string) (isNew bool, _ error) {
 	file := logfile.File{Log: log}
 	comment := "Recorded entries, which may hold secrets."

@@ -71,7 +71,7 @@ func TestGeneratedEntriesDoNotPassForRecorded(t *testing.T) {
 	if err != nil || len(files) != 1 || !strings.HasPrefix(filepath.Base(files[0].Name), "generated-") {
 		t.Fatalf("got %v, %v", files, err)
 	}
-	if hasRecorded(files[0].Log) || plainLogs(files) != nil {
+	if hasRecorded(files[0].Log) || givenLogs(files) != nil {
 		t.Errorf("%+v counts as recorded", files[0])
 	}
 	f := new(Outcome).failure(&fsmcheck.Violation{Log: log})

@@ -20,7 +20,7 @@ func TestOnlyASearchSaysWhatItNeverReached(t *testing.T) {
 			gobuild.Block{ID: i, Start: 2 * i, End: 2*i + 1, Statements: 1, Function: strings.ToLower(name)})
 		result.Reached = append(result.Reached, name == "A")
 	}
-	o := Outcome{isOfTest: true}
+	o := Outcome{usesLockstepFSM: true}
 	o.addBuild(&fsmbuild.Built{Sources: []gobuild.File{file}, NoGenerator: "no decoder"})
 	o.add(result)
 

@@ -16,10 +16,13 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// Drill judges the folders of real nodes with one machine.
+// Drill is the work of cluster drill raft: it replays the snapshots and logs of stopped nodes on the user's machine,
+// and compares the results (see package raftdrill).
 type Drill struct {
 	Machine
-	Folders   []string
+	// Folders are the nodes' data folders, from --data.
+	Folders []string
+	// ShowState is raftdrill.Options.ShowState.
 	ShowState bool
 }
 
@@ -31,7 +34,7 @@ func (d *Drill) Run(c *cobra.Command) (*raftdrill.Result, error) {
 	}
 	cleanUp := func() {
 		cli.RemoveBusy(scratch)
-		if session.RemoveAll(scratch) != nil { // the error may name a file after a key
+		if session.RemoveAll(scratch) != nil { // the error is not shown: a file's name may be a key of the user's data
 			cli.Println(c.ErrOrStderr(), "warning: remove", scratch, "yourself: it may hold data of the nodes")
 		}
 	}
@@ -41,11 +44,12 @@ func (d *Drill) Run(c *cobra.Command) (*raftdrill.Result, error) {
 
 	result, err := d.judge(ctx, &run{Search: &Search{Machine: d.Machine}, c: c, scratch: scratch})
 	if err != nil {
-		return nil, explain(ctx, err, "")
+		return nil, commandError(ctx, err, "")
 	}
 	return result, nil
 }
 
+// judge opens the folders, builds the machine with r, and runs the drill.
 func (d *Drill) judge(ctx context.Context, r *run) (*raftdrill.Result, error) {
 	progress, stop := showSteps(r.c)
 	defer stop()
@@ -81,6 +85,7 @@ func showSteps(c *cobra.Command) (set func(step string), stop func()) {
 		return func(step string) { cli.SetStep(c, display.OneLine(step)) }, func() { cli.SetStep(c, "") }
 	}
 
+	// Without a terminal, print the current step at intervals, if it has changed.
 	var current atomic.Pointer[string]
 	stopped := make(chan struct{})
 	go func() {

@@ -15,29 +15,37 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gobuild"
 )
 
-// Machine is the --module of a package whose tests declare lockstepFSM.
-type Machine struct{ Name, Dir string }
+// A machine that runs only natively supports a subset of the flags of cluster fuzz. This file detects such a machine,
+// and refuses the other flags.
 
-// workingFlags are those that work for a machine. All others are refused, so a new flag is never ignored.
-var workingFlags = []string{"module", "no-unit-tests", "fail-on", "keep-going", "seed", "shard", "steps", "duration",
+// Machine is a --module whose package's tests declare lockstepFSM.
+type Machine struct {
+	// Name is the module's name, as in --module NAME=PATH.
+	Name string
+	// Dir is the package's directory.
+	Dir string
+}
+
+// supportedFlags are the flags that work for a Machine. All others are refused, so a new flag is never ignored.
+var supportedFlags = []string{"module", "no-unit-tests", "fail-on", "keep-going", "seed", "shard", "steps", "duration",
 	"jobs", "corpus", "replay", "out", "json", "junit", "upgrade-from", "no", "race"}
 
-// workingFailOn are the values of --fail-on that work, besides "all".
-var workingFailOn = sequence.Set[sequence.Problem]{sequence.ProblemTrap, sequence.ProblemNeverSucceeded,
+// supportedFailOn are the values of --fail-on that work, besides "all".
+var supportedFailOn = sequence.Set[sequence.Problem]{sequence.ProblemTrap, sequence.ProblemNeverSucceeded,
 	sequence.ProblemNondeterminism, sequence.ProblemSnapshots, ProblemRollback, ProblemDiskErrors, ProblemRaces,
 	ProblemUpgradeDifferences}
 
 // GroupRefusedFlags gives the flags of c that do not work for a machine their own heading in the help.
 func GroupRefusedFlags(c *cobra.Command) {
 	c.Flags().VisitAll(func(f *pflag.Flag) {
-		if !slices.Contains(workingFlags, f.Name) {
+		if !slices.Contains(supportedFlags, f.Name) {
 			cli.GroupFlag(c, f.Name, "Flags that need WebAssembly, and are refused with lockstepFSM(t):")
 		}
 	})
 }
 
-// Select returns the machine among the values of --module, or nil if there is none. It returns a usage error if the
-// other flags of c do not work for it. failOn has the words of --fail-on.
+// Select returns the Machine among the values of --module, or nil if there is none. It returns a usage error if the
+// other flags of c do not work for a Machine. failOn has the words of --fail-on.
 func Select(c *cobra.Command, modules, failOn []string) (*Machine, error) {
 	for _, module := range modules {
 		name, dir := application.SplitModule(module)
@@ -69,12 +77,12 @@ func Select(c *cobra.Command, modules, failOn []string) (*Machine, error) {
 func checkFlags(flags *pflag.FlagSet, failOn []string) error {
 	var refused []string
 	flags.Visit(func(f *pflag.Flag) {
-		if !slices.Contains(workingFlags, f.Name) {
+		if !slices.Contains(supportedFlags, f.Name) {
 			refused = append(refused, "--"+f.Name)
 		}
 	})
 	for _, word := range failOn {
-		if _, err := sequence.ParseSet([]string{word}, nil, workingFailOn...); err != nil {
+		if _, err := sequence.ParseSet([]string{word}, nil, supportedFailOn...); err != nil {
 			refused = append(refused, "--fail-on "+strings.TrimSpace(word))
 		}
 	}

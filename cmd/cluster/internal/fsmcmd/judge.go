@@ -17,6 +17,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
+// This file calls the judge, package fsmcheck, for a search or a replay, and adds its results to the run's Outcome.
+
 // search judges the files of the corpus and the recorded logs, mixes of them, and generated logs.
 func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsmlog.Log) error {
 	r.outcome.Seed = r.Options.Seed
@@ -27,14 +29,17 @@ func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsml
 	return r.searchWith(ctx, files, recorded, nil)
 }
 
-// searchWith is search for logs that may be stale. refreshed is fsmcheck.Options.Recording.
+// searchWith is like search, but does not require any entry, since the logs may be stale. refreshed, unless it is nil,
+// later delivers the logs that replace the stale ones (see fsmcheck.Options.Recording).
 func (r *run) searchWith(ctx context.Context, files []*logfile.File, recorded []fsmlog.Log,
 	refreshed <-chan []fsmlog.Log) error {
-	// A saved violation fails without its flag, as in a replay. One that --no leaves out gets a caveat.
 	r.Phase(fuzz.PhaseSearching)
+
+	// A saved violation must fail even without the flag that found it, as in a replay. So the files that need other
+	// options than the search has are replayed first. A file whose fault --no leaves out gets a caveat.
 	for _, f := range files {
-		needsOtherFlags := f.Problem == fsmlog.Traps && !r.Options.FailOnPanics || f.FailOn != "" || isRace(f) ||
-			needsFault(f) && r.Options.NoCrashes
+		needsOtherFlags := (f.Problem == fsmlog.Traps && !r.Options.FailOnPanics) || f.FailOn != "" || isRace(f) ||
+			(needsFault(f) && r.Options.NoCrashes)
 		if !needsOtherFlags {
 			continue
 		}
@@ -57,11 +62,12 @@ func (r *run) searchWith(ctx context.Context, files []*logfile.File, recorded []
 	return err
 }
 
-// replayFromCorpus replays a file before a search, and notes what that has left out.
+// replayFromCorpus replays one file of the corpus before a search. If a saved race or fault cannot be repeated, it adds
+// a caveat, and counts the file as not runnable.
 func (r *run) replayFromCorpus(ctx context.Context, f *logfile.File) (*fsmcheck.Result, error) {
 	flags := r.Options
-	flags.Race = false // unless f is a saved race, that is left to the search
-	result, err := r.replayTogether(ctx, []*logfile.File{f}, flags)
+	flags.Race = false // the race detector is left to the search, unless f is a saved race
+	result, err := r.replayGroup(ctx, []*logfile.File{f}, flags)
 	if err != nil {
 		return nil, err
 	}
@@ -76,12 +82,13 @@ func (r *run) replayFromCorpus(ctx context.Context, f *logfile.File) (*fsmcheck.
 	return result, nil
 }
 
-// followed returns o with the functions that show the progress and the violations of a search.
-func (r *run) followed(o fsmcheck.Options, outcome *Outcome) fsmcheck.Options {
+// withListener returns o with callbacks that pass the judge's progress and violations to the Listener. They also record
+// in outcome when each violation was found.
+func (r *run) withListener(o fsmcheck.Options, outcome *Outcome) fsmcheck.Options {
 	show := r.newProgress()
 	o.Progress = func(s fsmcheck.Stats) {
 		given := fmt.Sprintf("%d of %d given logs", s.Reached, s.Given)
-		if recording := r.refreshing.Load(); recording != nil {
+		if recording := r.recordingStatus.Load(); recording != nil {
 			given = *recording
 		}
 		show(fmt.Sprintf("%s  %s judged  %s", display.Count(s.Entries, "step"),
@@ -97,9 +104,10 @@ func (r *run) followed(o fsmcheck.Options, outcome *Outcome) fsmcheck.Options {
 	return o
 }
 
-// searchOptions returns the options with the functions that follow a search.
+// searchOptions returns the options for the search, with callbacks that show its progress and save new logs in the
+// corpus.
 func (r *run) searchOptions() fsmcheck.Options {
-	o := r.followed(r.Options, &r.outcome)
+	o := r.withListener(r.Options, &r.outcome)
 	if r.Corpus != "" {
 		o.Keep = func(log fsmlog.Log) {
 			isNew, err := saveInCorpus(r.Corpus, "", log, r.outcome.Describe)
@@ -113,8 +121,10 @@ func (r *run) searchOptions() fsmcheck.Options {
 	return o
 }
 
-// replay judges the files of --replay. The judge reports a defect once, so each saved violation is judged alone, and
-// gets its own answer. The others, such as a corpus, are judged together: one of them may change nothing.
+// replay judges the files of --replay.
+//
+// The judge reports each defect only once, so each saved violation is judged alone, and gets its own result. The other
+// files, such as those of a corpus, are judged together: a single one may change no state, which proves nothing.
 func (r *run) replay(ctx context.Context, files []*logfile.File) error {
 	r.Phase("replaying")
 
@@ -132,7 +142,7 @@ func (r *run) replay(ctx context.Context, files []*logfile.File) error {
 	}
 
 	for _, group := range groups {
-		result, err := r.replayTogether(ctx, group, r.Options)
+		result, err := r.replayGroup(ctx, group, r.Options)
 		if err != nil {
 			return err
 		}
@@ -144,8 +154,9 @@ func (r *run) replay(ctx context.Context, files []*logfile.File) error {
 	return nil
 }
 
-// replayTogether judges files that have the same problem.
-func (r *run) replayTogether(ctx context.Context, files []*logfile.File, flags fsmcheck.Options) (
+// replayGroup replays files in one call of the judge. They must have the same problem, since the first selects the
+// options.
+func (r *run) replayGroup(ctx context.Context, files []*logfile.File, flags fsmcheck.Options) (
 	*fsmcheck.Result, error) {
 	if crossesVersions(files[0].Problem) { // a saved violation is judged alone
 		return r.replayUpgrade(ctx, files[0])
@@ -159,7 +170,8 @@ func (r *run) replayTogether(ctx context.Context, files []*logfile.File, flags f
 		return nil, err
 	}
 
-	// The judge answers for the saved fault, but only if the file names it and the log runs to its end.
+	// A saved fault must not pass untested. The judge ensures that only if the file names the fault and the log runs to
+	// its end.
 	isPass := len(result.Violations)+len(result.Undecided) == 0
 	if isPass && needsFault(files[0]) && result.Stats.Kills+result.Stats.FailedWrites == 0 {
 		result.Undecided = []string{"it needs a kill or a failing write, and none was tried"}
@@ -170,7 +182,7 @@ func (r *run) replayTogether(ctx context.Context, files []*logfile.File, flags f
 // judgeFunc is Search or Replay, of package fsmcheck or of its Upgrade.
 type judgeFunc func(context.Context, *fsmprogram.Program, []fsmlog.Log, fsmcheck.Options) (*fsmcheck.Result, error)
 
-// judge calls f with a new folder.
+// judge calls f for the built machine, with a new scratch folder, the machine's log and the accepted findings in o.
 func (r *run) judge(ctx context.Context, f judgeFunc, logs []fsmlog.Log, o fsmcheck.Options) (
 	_ *fsmcheck.Result, err error) {
 	if o.Scratch, err = os.MkdirTemp(r.scratch, "run-"); err != nil {
@@ -188,18 +200,20 @@ func logsOf(files []*logfile.File) (logs []fsmlog.Log) {
 	return logs
 }
 
-// plainLogs is logsOf without saved violations. Their entries may be generated, and would pass for recorded. It also
-// leaves out the logs of walks, which would use up the limits of a judge that has no walks.
-func plainLogs(files []*logfile.File) []fsmlog.Log {
+// givenLogs returns the logs of the files that have only given entries. It leaves out saved violations, whose entries
+// may be generated but would pass for given. It also leaves out logs with entries marked as generated: they come from
+// the judge's walks, and would use up the limits of a search without walks.
+func givenLogs(files []*logfile.File) []fsmlog.Log {
 	mayBeGenerated := func(f *logfile.File) bool { return f.Problem != "" || f.Places != nil || f.HasGenerated() }
 	return logsOf(slices.DeleteFunc(slices.Clone(files), mayBeGenerated))
 }
 
-// hasConsequence reports whether v is more than a difference in memory, which ends no search.
+// hasConsequence reports whether v is more than a field difference. A field difference does not end a search.
 func hasConsequence(v *fsmcheck.Violation) bool { return v.Field == nil }
 
-// addDistinct appends the findings of more whose keys are not in list. It appends every difference in memory: one may
-// have further shapes, checks and causes, which Result.Arrange joins.
+// addDistinct appends to list each finding of more whose key is new. It appends every field difference, even with a
+// known key: the same field may differ in another way, in another check or for another cause, and Result.Arrange merges
+// those.
 func addDistinct(list, more []*fsmcheck.Violation) []*fsmcheck.Violation {
 	for _, v := range more {
 		isSame := func(known *fsmcheck.Violation) bool { return known.Key == v.Key && hasConsequence(known) }
@@ -213,7 +227,8 @@ func addDistinct(list, more []*fsmcheck.Violation) []*fsmcheck.Violation {
 // progressEvery is the least time between two lines of progress.
 const progressEvery = 250 * time.Millisecond
 
-// newProgress returns a function that reports the progress of a phase that begins now.
+// newProgress returns a function that reports the progress of a phase that begins now. The function drops lines that
+// come sooner than progressEvery.
 func (r *run) newProgress() (show func(text string)) {
 	began := time.Now()
 	shown := began

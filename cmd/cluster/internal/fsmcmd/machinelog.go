@@ -17,32 +17,41 @@ import (
 
 const (
 	logName = "machine.log"
-	// logPart is the size of the beginning and of the end that the file keeps, before control codes are escaped.
-	logPart = 1 << 20
-	// maxFramingBytes is more than a line of package testing has.
+	// keptPartBytes is how much the file keeps of the output's beginning, and again of its end. It counts the bytes
+	// before control codes are escaped.
+	keptPartBytes = 1 << 20
+	// maxFramingBytes is longer than any line that framing matches in practice.
 	maxFramingBytes = 4096
 )
 
 // framing matches the lines that package testing prints for tests that pass. Any other line counts as the user's.
 var framing = regexp.MustCompile(`(?m)^(=== [A-Z]+ .*| *--- PASS: .*|PASS|)\n`)
 
-// machineLog is the file for what the machines and the unit tests print. It stays only if that is more than framing.
-// The beginning is written at once, so that it can be read during a search, and the end by Close.
+// machineLog writes machine.log, the file for what the machines and the unit tests print. It keeps the beginning and
+// the end of a long output. The beginning is written at once, so that the user can read it during a search, and Close
+// writes the end. Close removes a file that has only framing.
 type machineLog struct {
-	// path is "" if nothing is kept.
+	// path is the file's path, or "" if the output is not saved.
 	path string
 
-	mu      sync.Mutex
-	file    *os.File
+	mu sync.Mutex
+	// file is nil until the first write.
+	file *os.File
+	// escaped writes to file, and escapes control codes.
 	escaped io.Writer
-	size    uint64 // of all output
-	end     []byte
-	err     error
-	// own is the beginning of the output without its framing. Its last line may still turn out to be framing.
-	own []byte
+	// size counts the bytes of all output, saved or not.
+	size uint64
+	// tail has the latest output that follows the beginning.
+	tail []byte
+	// err is the first error. Nothing is written after it.
+	err error
+	// userOutput is the beginning of the output without its framing, and so empty if the user's code has printed
+	// nothing. An incomplete last line may still turn out to be framing.
+	userOutput []byte
 }
 
-// newMachineLog returns the log in the folder out, which may be "". It removes that of an earlier search.
+// newMachineLog returns a log in the folder out, and removes the file of an earlier search. If out is "", the log saves
+// nothing.
 func newMachineLog(out string) (*machineLog, error) {
 	if out == "" {
 		return &machineLog{}, nil
@@ -60,22 +69,24 @@ func (l *machineLog) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	if len(l.own) < maxFramingBytes && !bytes.Contains(l.own, []byte("\n")) {
-		l.own = framing.ReplaceAll(append(l.own, p...), nil)
+	// One complete or long line settles that the user's code has printed something.
+	if len(l.userOutput) < maxFramingBytes && !bytes.Contains(l.userOutput, []byte("\n")) {
+		l.userOutput = framing.ReplaceAll(append(l.userOutput, p...), nil)
 	}
 
-	room := logPart - min(l.size, logPart)
+	room := keptPartBytes - min(l.size, keptPartBytes)
 	l.size += uint64(len(p))
 	beginning := p[:min(uint64(len(p)), room)]
 	l.write(beginning)
 
-	l.end = append(l.end, p[len(beginning):]...)
-	if len(l.end) > 2*logPart {
-		l.end = append(l.end[:0], l.end[len(l.end)-logPart:]...)
+	l.tail = append(l.tail, p[len(beginning):]...)
+	if len(l.tail) > 2*keptPartBytes {
+		l.tail = append(l.tail[:0], l.tail[len(l.tail)-keptPartBytes:]...)
 	}
 	return len(p), nil
 }
 
+// write appends p to the file, which it creates if need be.
 func (l *machineLog) write(p []byte) {
 	if l.path == "" || len(p) == 0 || l.err != nil {
 		return
@@ -85,7 +96,7 @@ func (l *machineLog) write(p []byte) {
 		if l.err = os.MkdirAll(filepath.Dir(l.path), 0o777); l.err != nil {
 			return
 		}
-		// The machine may print the entries of unit tests.
+		// The file is private, since the machine may print the entries of unit tests, which may hold secrets.
 		if l.file, l.err = os.OpenFile(l.path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600); l.err != nil {
 			return
 		}
@@ -94,22 +105,23 @@ func (l *machineLog) write(p []byte) {
 	_, l.err = l.escaped.Write(p)
 }
 
-// Close writes the end of the output, and returns a sentence that names the file, or "" if there is none.
+// Close writes the end of the output. If the user's code has printed anything, it returns a sentence that says where
+// that is, or how to keep it.
 func (l *machineLog) Close() (note string, _ error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	if l.size > 2*logPart {
-		l.write(fmt.Appendf(nil, "\n… %s left out …\n", display.Count(l.size-2*logPart, "byte")))
+	if l.size > 2*keptPartBytes {
+		l.write(fmt.Appendf(nil, "\n… %s left out …\n", display.Count(l.size-2*keptPartBytes, "byte")))
 	}
-	l.write(l.end[max(len(l.end)-logPart, 0):])
+	l.write(l.tail[max(len(l.tail)-keptPartBytes, 0):])
 
 	switch {
-	case l.file != nil && len(l.own) == 0:
+	case l.file != nil && len(l.userOutput) == 0:
 		return "", errors.Join(l.file.Close(), os.Remove(l.path))
 	case l.file != nil:
 		return "The machine's own output is in " + l.path + ".", errors.Join(l.err, l.file.Close())
-	case l.path == "" && len(l.own) > 0:
+	case l.path == "" && len(l.userOutput) > 0:
 		return "To keep the machine's own output, give --out.", nil
 	}
 	return "", l.err

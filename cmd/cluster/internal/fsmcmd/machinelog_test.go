@@ -11,7 +11,7 @@ import (
 func TestMachineLogKeepsBothEnds(t *testing.T) {
 	out := filepath.Join(t.TempDir(), "new")
 	path := filepath.Join(out, logName)
-	part := func(letter string) string { return strings.Repeat(letter, logPart) }
+	part := func(letter string) string { return strings.Repeat(letter, keptPartBytes) }
 
 	for _, tc := range []struct {
 		name   string

@@ -14,27 +14,34 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// merger adds the outcome of one machine's native judge to the result of the modules.
+// merger adds the outcome of one machine's native run to the result of the modules' search or replay, so that the user
+// gets one verdict.
 type merger struct {
+	// app is the machine's module.
 	app *runner.App
-	// result is nil before the first machine of a replay of logs alone.
+	// result is the result to add to. If --replay has only logs, no module has run, and it is nil for the first
+	// machine.
 	result *runner.Result
-	// files counts the machine's logs in --corpus or --replay.
-	files          int
+	// fileCount is the number of the machine's logs in --corpus or --replay.
+	fileCount int
+	// isOneOfSeveral is set if the target has other modules too, so that a clause must name the machine.
 	isOneOfSeveral bool
-	// onlyUpgrade is set if the search of the modules has ended the other checks.
+	// onlyUpgrade is set if a violation or an interrupt has ended the modules' search. Only the upgrade is still judged
+	// then.
 	onlyUpgrade bool
 
 	outcome *Outcome
-	// obstacle says in a few words why the judge has not finished, or is "". cause may have the details.
+	// obstacle says in a few words why the judge has not finished, or is "".
 	obstacle string
-	cause    error
+	// cause is the error behind obstacle, or nil.
+	cause error
 }
 
-// onlyInModules has the clauses of raftfsm.Machine.Untested that the native judge makes untrue.
-var onlyInModules = []string{metadata.UntestedBatches, metadata.UntestedConfigurations}
+// testedNatively has the clauses of metadata.FSM.Untested that a native run makes untrue: a module cannot test these
+// features, but the native judge does.
+var testedNatively = []string{metadata.UntestedBatches, metadata.UntestedConfigurations}
 
-// addSearch adds the outcome of a search.
+// addSearch adds the outcome of the native run that has followed a search.
 func (m *merger) addSearch(keepGoing bool) {
 	r, o := m.result, m.outcome
 	if m.onlyUpgrade {
@@ -43,6 +50,7 @@ func (m *merger) addSearch(keepGoing bool) {
 		return
 	}
 
+	// Without --keep-going, report only the first violation with a consequence, but all field differences.
 	violations := slices.Clone(o.Violations)
 	if !keepGoing {
 		first := ordered.Find(violations, hasConsequence)
@@ -53,9 +61,9 @@ func (m *merger) addSearch(keepGoing bool) {
 	m.addJudgeNotes()
 
 	r.Raced += o.Stats.Raced
-	r.CorpusFiles.Total += m.files
-	if !r.HasConsequence() { // which may have ended the replays
-		r.CorpusFiles.NotRunnable += m.files - o.Corpus
+	r.CorpusFiles.Total += m.fileCount
+	if !r.HasConsequence() { // after a violation, the remaining files were not tried
+		r.CorpusFiles.NotRunnable += m.fileCount - o.Corpus
 	}
 
 	r.Interrupted = r.Interrupted || o.Interrupted
@@ -64,12 +72,13 @@ func (m *merger) addSearch(keepGoing bool) {
 			display.Count(r.Steps, "step")))
 	}
 
+	// A native run without a verdict adds a caveat. One with a verdict removes the caveats about what it has tested.
 	if reasons := o.whyUndecided(); m.obstacle != "" || len(reasons) > 0 {
-		m.addUntried(reasons)
+		m.addNoVerdict(reasons)
 		return
 	}
 	tested := slices.DeleteFunc(slices.Clone(m.app.FSM.Untested), func(clause string) bool {
-		return !slices.Contains(onlyInModules, clause)
+		return !slices.Contains(testedNatively, clause)
 	})
 	r.AddNativeRun(m.sentence(), tested)
 	if caveats := m.caveats(); len(caveats) > 0 {
@@ -77,10 +86,12 @@ func (m *merger) addSearch(keepGoing bool) {
 	}
 }
 
-// addUntried says that the judge has no verdict. reasons are its own.
-func (m *merger) addUntried(reasons []string) {
+// addNoVerdict adds a clause that says which checks were not tried, and why. reasons are the judge's reasons for being
+// undecided, which count if there is no obstacle.
+func (m *merger) addNoVerdict(reasons []string) {
 	why := m.obstacle
 	if why == "" {
+		// The clause gets the first reason up to its colon. A note has the rest.
 		var hasDetails bool
 		if why, _, hasDetails = strings.Cut(reasons[0], ": "); hasDetails || len(reasons) > 1 {
 			m.addNote(strings.Join(reasons, "; "))
@@ -95,7 +106,7 @@ func (m *merger) addUntried(reasons []string) {
 	m.result.AddUntried("batches, new terms, dropped snapshots and large states were not tried" + of + " (" + why + ")")
 }
 
-// addCause notes the beginning of m.cause.
+// addCause adds a note with the first lines of m.cause, if there is one.
 func (m *merger) addCause() {
 	if m.cause != nil {
 		const shown = 2
@@ -109,22 +120,23 @@ func (m *merger) addNote(text string) {
 	m.result.Notes = append(m.result.Notes, display.OneLine("note: the native run of "+m.app.Name+": "+text))
 }
 
-// addJudgeNotes adds the notes of the judge, and the warnings of its build, which the verdict only counts.
+// addJudgeNotes adds the notes of the judge, and the warnings of its build, of which the verdict has only the number.
 func (m *merger) addJudgeNotes() {
-	for _, note := range m.outcome.bareNotes {
+	for _, note := range m.outcome.unlabeledNotes {
 		m.addNote(note)
 	}
 }
 
+// addLogNote adds the note that names machine.log, if there is one.
 func (m *merger) addLogNote() {
 	if note := m.outcome.LogNote; note != "" {
 		m.result.Notes = ordered.Add(m.result.Notes, display.OneLine(note))
 	}
 }
 
-// sentence returns the end of a verdict for which the judge has run.
+// sentence returns the sentence that a native run with a verdict adds to the summary.
 func (m *merger) sentence() runner.Summary {
-	return runner.Say("%s also ran natively, on %s", m.app.Name, m.outcome.work()).And(m.caveats())
+	return runner.Say("%s also ran natively, on %s", m.app.Name, m.outcome.workSummary()).And(m.caveats())
 }
 
 // caveats returns the judge's caveats, without the minor ones.
@@ -138,11 +150,12 @@ func (m *merger) addReplay() *runner.Result {
 	o := m.outcome
 	if m.obstacle != "" {
 		o.Undecided = append(o.Undecided, fmt.Sprintf("%s of %s could not be replayed natively (%s)",
-			display.Count(uint64(m.files), "log"), m.app.Name, m.obstacle))
+			display.Count(uint64(m.fileCount), "log"), m.app.Name, m.obstacle))
 	}
 	own := o.Report()
-	m.nameCreation(slices.Concat(own.Violations, own.Warnings))
+	m.setStoryStart(slices.Concat(own.Violations, own.Warnings))
 
+	// If no module has run, the judge's result is the whole result.
 	if m.result == nil {
 		m.result = own
 		m.addCause()
@@ -170,13 +183,14 @@ func (m *merger) addReplay() *runner.Result {
 
 // addFailures adds the judge's violations and warnings. Result.Arrange merges those that the module has too.
 func (m *merger) addFailures(violations, warnings []*runner.Failure) {
+	// The machine's own output may explain a failure that the module has not shown.
 	isNew := func(w *runner.Failure) bool { return !m.isReported(w, false) }
 	if len(violations) > 0 || slices.ContainsFunc(warnings, isNew) {
 		m.addLogNote()
 	}
 
 	r := m.result
-	m.nameCreation(slices.Concat(violations, warnings))
+	m.setStoryStart(slices.Concat(violations, warnings))
 	r.Warnings = append(r.Warnings, warnings...)
 	r.Violations = append(r.Violations, violations...)
 	if len(violations) > 0 && r.Verdict != verdict.Violation {
@@ -184,17 +198,19 @@ func (m *merger) addFailures(violations, warnings []*runner.Failure) {
 	}
 }
 
-// nameCreation begins the stories with the machine's constructor, as those of a module begin.
-func (m *merger) nameCreation(failures []*runner.Failure) {
+// setStoryStart makes each failure's story begin with the call of the machine's constructor, as the stories of a module
+// do.
+func (m *merger) setStoryStart(failures []*runner.Failure) {
 	for _, f := range failures {
-		if f.CrossesVersions { // it begins with the old version
+		if f.CrossesVersions { // its story begins with the old version
 			continue
 		}
 		f.Story.Start = callprint.New(m.app.Wasm, m.app.Interface).Constructor(m.app.Arg)
 	}
 }
 
-// isReported reports whether the result has a failure of the judge already. A warning never stands for a violation.
+// isReported reports whether the result already has a failure that explains f, a failure of the judge. If f is a
+// violation, only a confirmed violation counts, and no warning.
 func (m *merger) isReported(f *runner.Failure, isViolation bool) bool {
 	if m.result == nil {
 		return false

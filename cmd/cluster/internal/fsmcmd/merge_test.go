@@ -92,7 +92,7 @@ func TestNativeRunOnlyAdds(t *testing.T) {
 func TestLogThatWasNotReplayedIsNoPass(t *testing.T) {
 	for _, before := range []*runner.Result{nil, {Verdict: verdict.Held}} {
 		m := newMerger(before, Outcome{})
-		m.files = 1
+		m.fileCount = 1
 		m.obstacle = "the native build failed"
 		m.cause = errors.New("undefined: raft.FSM")
 

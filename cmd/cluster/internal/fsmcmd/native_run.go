@@ -23,28 +23,34 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// NativeRun is the native judge of the raft.FSMs that a command has tested as modules.
+// NativeRun runs the native judge on each raft.FSM that cluster fuzz has tested as a module. That covers what a module
+// cannot, such as batches and new terms.
+//
+// The caller first offers it the files of --replay or --corpus, then gives it the logs of the modules' search through
+// SetLogs, and finally calls Add.
 type NativeRun struct {
 	Target *runner.Target
-	// Listener needs no Built.
+	// Listener.Built is not called, and may be nil.
 	Listener
-	// Options has the limits of the modules' search, of which the judge gets a share.
+	// Options has the limits of the modules' search, of which the judge gets a fraction (see limitDivisor).
 	Options fsmcheck.Options
-	// Dirs has the directories of the Go packages, by the names of their modules.
+	// Dirs has the directory of each Go package, by the name of its module.
 	Dirs        map[string]string
 	NoUnitTests bool
-	// Out is as in Search.
+	// Out is the folder for the machines' own output, or "".
 	Out string
 	// Interrupted is set once a signal has ended a part of the command.
 	Interrupted bool
 
-	// logs and files have those of the search, and those of --corpus or --replay, by the names of the modules.
-	logs     map[string][]fsmlog.Log
-	files    map[string][]*logfile.File
+	// logs has the logs of the modules' search, by the name of the module.
+	logs map[string][]fsmlog.Log
+	// files has the log files of --corpus or --replay, by the name of the module.
+	files map[string][]*logfile.File
+	// isReplay is set with --replay.
 	isReplay bool
 	// skipped has an error for each log of --corpus that cannot be used.
 	skipped []error
-	// upgrades has those of SetUpgrades, by the names of the modules.
+	// upgrades has the state of each upgrade from SetUpgrades, by the name of the module.
 	upgrades map[string]*upgradeRun
 }
 
@@ -53,7 +59,8 @@ func (s *NativeRun) machines() []*runner.App {
 	return slices.DeleteFunc(slices.Clone(s.Target.Apps), func(a *runner.App) bool { return a.FSM == nil })
 }
 
-// SetLogs is fuzz.Listener.Logs.
+// SetLogs stores the logs that the search of a module has applied, in place of any earlier ones. It implements
+// fuzz.Listener.Logs.
 func (s *NativeRun) SetLogs(name string, logs []fuzz.Log) {
 	if s.logs == nil {
 		s.logs = map[string][]fsmlog.Log{}
@@ -70,18 +77,20 @@ func (s *NativeRun) SetLogs(name string, logs []fuzz.Log) {
 	}
 }
 
-// TakeReplay reports whether a file of --replay is the log of a machine, and then reads it.
+// TakeReplay reads a file of --replay if that is the log of a machine, and reports whether it is. The caller replays
+// any other file on the modules.
 func (s *NativeRun) TakeReplay(path string) (isTaken bool, _ error) {
 	s.isReplay = true
-	return s.take(path)
+	return s.takeLog(path)
 }
 
-// TakeCorpus reads the logs in a corpus folder, which may be "", and returns their paths. Add reports the broken ones.
-// An unreadable folder is left to the modules' search.
+// TakeCorpus reads the machines' logs in a corpus folder, which may be "", and returns their paths, so that the
+// modules' search skips them. Add reports the logs that are invalid or cannot run. If the folder is unreadable, the
+// modules' search reports that.
 func (s *NativeRun) TakeCorpus(dir string) (taken []string) {
 	paths, _ := sequence.Files(dir)
 	for _, path := range paths {
-		isTaken, err := s.take(path)
+		isTaken, err := s.takeLog(path)
 		if isTaken {
 			taken = append(taken, path)
 		}
@@ -91,12 +100,15 @@ func (s *NativeRun) TakeCorpus(dir string) (taken []string) {
 	}
 
 	for name, files := range s.files {
-		// Those logs are for the walks of a native search. This judge has no walks, and takes all entries for valid.
+		// A search with lockstepFSM saves generated logs for its walks. A native run has no walks, and would assume
+		// that their entries are valid.
 		isForWalks := func(f *logfile.File) bool { return f.HasGenerated() && f.Problem == "" }
 		others, races := skipRaces(s.Dirs[name], slices.DeleteFunc(files, isForWalks))
 		s.files[name] = others
 		s.skipped = append(s.skipped, races...)
 	}
+
+	// The saved violation of an upgrade cannot run without an old version.
 	for _, a := range s.machines() {
 		if files := s.files[a.Name]; files != nil && !s.searchesUpgrade(a) {
 			var upgrades []error
@@ -107,13 +119,15 @@ func (s *NativeRun) TakeCorpus(dir string) (taken []string) {
 	return taken
 }
 
-func (s *NativeRun) take(path string) (isTaken bool, _ error) {
+// takeLog adds a file to s.files if it is the log of a machine, and reports whether it is.
+func (s *NativeRun) takeLog(path string) (isTaken bool, _ error) {
 	machines := s.machines()
 	if len(machines) == 0 || !sequence.HasLog(path) {
 		return false, nil
 	}
 
-	// A log does not name its machine, but the name of a saved one begins with it.
+	// A log does not name its machine, but the name of a saved file begins with that of the module. The longest match
+	// wins.
 	name := ""
 	for _, a := range machines {
 		fits := len(machines) == 1 || strings.HasPrefix(filepath.Base(path), a.Name+"-")
@@ -137,8 +151,8 @@ func (s *NativeRun) take(path string) (isTaken bool, _ error) {
 	return true, nil
 }
 
-// Add judges the machines, and returns the modules' result with what that adds. The modules' result is nil after a
-// replay of logs alone.
+// Add judges each machine natively, and returns the modules' result with the outcomes added. result is nil if --replay
+// has only logs, so that no module has run.
 func (s *NativeRun) Add(c *cobra.Command, result *runner.Result) *runner.Result {
 	if n := len(s.skipped); n > 0 {
 		result.CorpusFiles.Total += n
@@ -150,15 +164,16 @@ func (s *NativeRun) Add(c *cobra.Command, result *runner.Result) *runner.Result 
 		if s.isReplay && s.files[a.Name] == nil {
 			continue
 		}
-		hasEnded := !s.isReplay && (result.Interrupted || result.EndsSearch() && !s.Options.KeepGoing)
+		// An upgrade gets its verdict even if the search has ended early.
+		hasEnded := !s.isReplay && (result.Interrupted || (result.EndsSearch() && !s.Options.KeepGoing))
 		if hasEnded && s.upgrades[a.Name] == nil {
 			continue
 		}
 
-		m := &merger{app: a, result: result, files: len(s.files[a.Name]), isOneOfSeveral: len(s.Target.Apps) > 1,
+		m := &merger{app: a, result: result, fileCount: len(s.files[a.Name]), isOneOfSeveral: len(s.Target.Apps) > 1,
 			onlyUpgrade: hasEnded}
 		s.judge(c, m)
-		s.endUpgrade(m)
+		s.finishUpgrade(m)
 		if s.isReplay {
 			result = m.addReplay()
 		} else {
@@ -170,7 +185,8 @@ func (s *NativeRun) Add(c *cobra.Command, result *runner.Result) *runner.Result 
 	}
 	s.addUpgrades(result)
 
-	// The modules' result has the directives of all machines, but that of a judge only its own.
+	// A result of the modules has the directives of all machines. A result of the judge has only those of its own
+	// machine.
 	if result.WithoutModule {
 		result.Accepted = nil
 		for _, a := range s.machines() {
@@ -180,16 +196,18 @@ func (s *NativeRun) Add(c *cobra.Command, result *runner.Result) *runner.Result 
 	return result
 }
 
-// judge sets the fields of m that describe a run of the judge.
+// judge builds and judges the machine of m, and sets m.outcome. It returns no error: if the judge cannot run, it sets
+// m.obstacle and m.cause, since that must not fail the modules' search.
 func (s *NativeRun) judge(c *cobra.Command, m *merger) {
 	a := m.app
 	r := &run{Search: s.searchOf(m), c: c, outcome: Outcome{Name: a.Name}, upgrade: s.upgrades[a.Name]}
 	m.outcome = &r.outcome
 	r.outcome.Interrupted = s.Interrupted
-	if m.obstacle = s.obstacle(a); m.obstacle != "" || m.onlyUpgrade && !s.searchesUpgrade(a) {
+	if m.obstacle = s.obstacle(a); m.obstacle != "" || (m.onlyUpgrade && !s.searchesUpgrade(a)) {
 		return
 	}
 
+	// Keep the failure out of inScratch, which would reword it as the error of a command.
 	var failure error
 	err := r.inScratch(func(ctx context.Context) error {
 		failure = s.buildAndJudge(ctx, r, m)
@@ -214,6 +232,7 @@ func (s *NativeRun) judge(c *cobra.Command, m *merger) {
 	}
 }
 
+// These are obstacles that other code compares or reuses.
 const (
 	noValidEntry = "the search has no valid entry"
 	noSource     = "a .wasm file has no source"
@@ -237,14 +256,15 @@ func (s *NativeRun) obstacle(a *runner.App) string {
 	return ""
 }
 
-// The judge gets this share of the modules' limits, but at least the least.
 const (
-	share         = 5
-	leastSteps    = 300
-	leastDuration = 2 * time.Second
+	// limitDivisor divides the steps and the duration of the modules' search, which gives the native run's limits.
+	limitDivisor = 5
+	// minNativeSteps and minNativeDuration are the least values of those limits.
+	minNativeSteps    = 300
+	minNativeDuration = 2 * time.Second
 )
 
-// searchOf returns the settings for the machine of m.
+// searchOf returns the settings for the native run of the machine of m.
 func (s *NativeRun) searchOf(m *merger) *Search {
 	name := m.app.Name
 	search := &Search{Name: name, Dir: s.Dirs[name], Listener: s.Listener, Options: s.Options,
@@ -256,10 +276,10 @@ func (s *NativeRun) searchOf(m *merger) *Search {
 	o := &search.Options
 	o.AfterModule = true
 	if o.Steps > 0 {
-		o.Steps = max(o.Steps/share, leastSteps)
+		o.Steps = max(o.Steps/limitDivisor, minNativeSteps)
 	}
 	if o.Duration > 0 || o.Steps == 0 {
-		o.Duration = max(o.Duration/share, leastDuration)
+		o.Duration = max(o.Duration/limitDivisor, minNativeDuration)
 	}
 
 	search.Phase = func(phase string) {
@@ -276,6 +296,8 @@ func (s *NativeRun) searchOf(m *merger) *Search {
 	return search
 }
 
+// buildAndJudge builds the machine natively, as its module creates it. It then replays its files, or else judges its
+// upgrade and searches.
 func (s *NativeRun) buildAndJudge(ctx context.Context, r *run, m *merger) error {
 	a := m.app
 	r.Phase("compiling " + r.Dir + " natively")
@@ -286,6 +308,7 @@ func (s *NativeRun) buildAndJudge(ctx context.Context, r *run, m *merger) error 
 
 	r.built.Accepted = a.Accepted
 	r.outcome.addBuild(r.built)
+	// If --call prescribes the entries, the judge must not derive others from them.
 	if !a.ChoosesEntries() {
 		r.built.Program.Renamings = nil
 	}
@@ -303,8 +326,8 @@ func (s *NativeRun) buildAndJudge(ctx context.Context, r *run, m *merger) error 
 	return r.searchAfterModule(ctx, others, s.logs[a.Name])
 }
 
-// searchAfterModule is like search. It replays each file of the corpus first, since its limits would not reach them
-// all.
+// searchAfterModule is like search, for a native run. It first replays each file of the corpus by itself, since the
+// small limits of the search would not reach them all.
 func (r *run) searchAfterModule(ctx context.Context, files []*logfile.File, logs []fsmlog.Log) error {
 	o := &r.outcome
 	for _, f := range files {
@@ -324,7 +347,7 @@ func (r *run) searchAfterModule(ctx context.Context, files []*logfile.File, logs
 		}
 	}
 
-	logs = append(logs, plainLogs(files)...)
+	logs = append(logs, givenLogs(files)...)
 	if len(logs) == 0 {
 		o.Undecided = []string{noValidEntry}
 		return nil

@@ -15,42 +15,50 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// Outcome is the sum of the judge's results in one command, with the facts that only the command knows.
+// Outcome accumulates everything that one command learns about a machine: the sum of the judge's results, of which
+// there may be several, and facts about the build and the corpus. Report converts it to a runner.Result.
 type Outcome struct {
 	fsmcheck.Result
-	// Name is that of the --module. Describe is as in fsmprogram.Program.
-	Name     string
+	// Name is the name of the --module.
+	Name string
+	// Describe is as in fsmprogram.Program.
 	Describe func(data []byte) string
 
 	Seed        uint64
 	Jobs        int
 	Interrupted bool
-	// Corpus counts the logs in the corpus folder at the end.
+	// Corpus counts the logs in the corpus folder at the end. In a native run, it counts the files that were judged.
 	Corpus      int
 	CorpusFiles runner.CorpusFiles
-	UnitTests   []runner.UnitTests
+	// UnitTests describes the recording of the unit tests, and is nil without one.
+	UnitTests []runner.UnitTests
 	// LogNote is a sentence about the machine's own output, or "".
 	LogNote string
 
+	// notes are lines for the user, each beginning with "note: " or "warning: ".
 	notes []string
-	// bareNotes has the same notes without their labels.
-	bareNotes []string
+	// unlabeledNotes has the same lines without those labels.
+	unlabeledNotes []string
 
-	// These are as in fsmbuild.Built.
+	// sources, noGenerator and accepted are copied from fsmbuild.Built.
 	sources     []gobuild.File
 	noGenerator string
+	accepted    *accept.Set
 
-	accepted   *accept.Set
-	foundAfter map[string]float64 // seconds, by key
+	// foundAfter has the time at which the search has found each violation, in seconds, by Violation.Key.
+	foundAfter map[string]float64
 	isReplay   bool
-	replays    []runner.Replay
-	// These are as in runner.Result.
-	isOfTest, keptGoing bool
-	// replayed has the file in which a replay has found a violation.
-	replayed map[*fsmcheck.Violation]string
+	// replays has an element for each replayed file that has failed or passed.
+	replays []runner.Replay
+	// usesLockstepFSM is set if a test's lockstepFSM has created the machine.
+	usesLockstepFSM bool
+	// keptGoing is set with --keep-going.
+	keptGoing bool
+	// replayFileOf has the file in which a replay has found each violation.
+	replayFileOf map[*fsmcheck.Violation]string
 }
 
-// addCorpus notes the numbers of files in the corpus folder that were read and skipped.
+// addCorpus records how many files of the corpus folder were read, and why the others were skipped.
 func (o *Outcome) addCorpus(read int, skipped []error) {
 	o.Corpus = read
 	o.CorpusFiles = runner.CorpusFiles{Total: read + len(skipped), NotRunnable: len(skipped)}
@@ -61,8 +69,8 @@ func (o *Outcome) addCorpus(read int, skipped []error) {
 	}
 }
 
-// addBuild notes what the build has guessed or left out. A warning may mean that less was judged, so the verdict
-// mentions it: JUnit and a merge of shards show nothing else.
+// addBuild records what the build has guessed or left out. A warning may mean that less was judged, so a caveat counts
+// the warnings: JUnit and a merge of shards show only the verdict.
 func (o *Outcome) addBuild(b *fsmbuild.Built) {
 	o.Describe = b.Program.Describe
 	o.accepted = b.Accepted
@@ -79,10 +87,10 @@ func (o *Outcome) addBuild(b *fsmbuild.Built) {
 
 func (o *Outcome) warn(text string) {
 	o.notes = append(o.notes, "warning: "+text)
-	o.bareNotes = append(o.bareNotes, text)
+	o.unlabeledNotes = append(o.unlabeledNotes, text)
 }
 
-// add adds one result of the judge.
+// add adds one result of the judge to the sum.
 func (o *Outcome) add(r *fsmcheck.Result) {
 	o.Machine = cmp.Or(o.Machine, r.Machine)
 	o.Violations = addDistinct(o.Violations, r.Violations)
@@ -94,7 +102,7 @@ func (o *Outcome) add(r *fsmcheck.Result) {
 	o.HasOnlyOldLogs = o.HasOnlyOldLogs || r.HasOnlyOldLogs
 	o.NotGenerated = cmp.Or(o.NotGenerated, r.NotGenerated)
 	o.Reached = r.Reached // it is shown only for a search, which has one result
-	o.bareNotes = ordered.Add(o.bareNotes, r.Notes...)
+	o.unlabeledNotes = ordered.Add(o.unlabeledNotes, r.Notes...)
 	for _, note := range r.Notes {
 		o.notes = ordered.Add(o.notes, "note: "+note)
 	}
@@ -120,30 +128,32 @@ func (o *Outcome) add(r *fsmcheck.Result) {
 	o.Stats.Elapsed += r.Stats.Elapsed
 }
 
-// addReplay adds the result of a replay of logs, whose names are their files.
+// addReplay adds r, the result of replaying logs together. The name of each log is the path of its file.
 func (o *Outcome) addReplay(logs []fsmlog.Log, r *fsmcheck.Result, interrupted bool) {
 	if !o.isReplay {
 		o.isReplay = true
-		o.replayed = map[*fsmcheck.Violation]string{}
+		o.replayFileOf = map[*fsmcheck.Violation]string{}
 	}
 
 	for _, log := range logs {
 		failed := false
 		for _, v := range r.Violations {
 			if len(logs) == 1 || v.Log.Name == log.Name {
-				o.replayed[v] = log.Name
+				o.replayFileOf[v] = log.Name
 				failed = true
 			}
 		}
 
-		// Beside a violation, another log may have the same defect, which is reported only once.
-		if failed || len(r.Violations) == 0 && len(r.Undecided) == 0 && !interrupted {
+		// A log has passed only if the whole group has. If another log has failed, this one may have the same defect,
+		// which the judge reports only once.
+		groupPassed := len(r.Violations) == 0 && len(r.Undecided) == 0 && !interrupted
+		if failed || groupPassed {
 			o.replays = append(o.replays, runner.Replay{File: log.Name, Steps: countCommands(log), Failed: failed,
 				Events: []runner.Event{}, GoLines: entryLines(log)})
 		}
 	}
 
-	// Two files with the same defect have both failed.
+	// The violations bypass add, which would drop duplicates: two files with the same defect have both failed.
 	rest := *r
 	rest.Violations = nil
 	o.Violations = append(o.Violations, r.Violations...)

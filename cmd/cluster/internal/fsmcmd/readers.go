@@ -14,22 +14,25 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// These limit the go commands of AddReaders. The sender of a signal may not wait long for the verdict.
 const (
-	readersTimeout     = time.Minute
+	// readersTimeout limits the go commands that AddReaders runs for one machine.
+	readersTimeout = time.Minute
+	// interruptedTimeout replaces it after a signal, whose sender may not wait long for the verdict.
 	interruptedTimeout = 3 * time.Second
 )
 
-// AddReaders gives each row of r the lines that read its field. dirs is as in NativeRun. It loads the source again, so
-// that a search without rows pays nothing. A failure only adds a note.
+// AddReaders finds, for each field difference in r, the lines of the user's source that read the field. They help the
+// user to decide whether the difference matters. dirs is as in NativeRun.
+//
+// It loads the source again, so that a search without field differences pays nothing. A failure only adds a note.
 func AddReaders(c *cobra.Command, r *runner.Result, dirs map[string]string) {
 	for _, t := range r.Tables() {
 		if dirs[t.Machine] == "" {
 			continue
 		}
 		var fields []string
-		for _, row := range t.Rows {
-			fields = append(fields, row.Field.Name)
+		for _, fieldDiff := range t.Rows {
+			fields = append(fields, fieldDiff.Field.Name)
 		}
 
 		found, err := findReaders(c, r, dirs[t.Machine], fields)
@@ -45,7 +48,8 @@ func AddReaders(c *cobra.Command, r *runner.Result, dirs map[string]string) {
 	}
 }
 
-// findReaders uses the platform and the toolchain of the search, whose libraries are in Go's build cache.
+// findReaders returns the readers of the fields in the package in dir. It loads the source for the platform and the
+// toolchain that the search has used, since their libraries are already in Go's build cache.
 func findReaders(c *cobra.Command, r *runner.Result, dir string, fields []string) (gobuild.Readers, error) {
 	cli.SetStep(c, "finding the lines that read the fields")
 	timeout := readersTimeout

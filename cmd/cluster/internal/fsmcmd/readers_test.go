@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/longtest"
 )
 
-// withReaders returns a result with a row for each field, after AddReaders.
+// withReaders returns a result with a field difference for each field, after AddReaders.
 func withReaders(t *testing.T, dir string, isOfTest bool, fields ...string) *runner.Result {
 	r := &runner.Result{IsOfTest: isOfTest}
 	for _, name := range fields {

@@ -14,8 +14,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// withTests records the unit tests, and appends their logs.
-func (r *run) withTests(ctx context.Context, logs []fsmlog.Log) ([]fsmlog.Log, error) {
+// This file gets the logs with which a search begins. It records the entries that the package's unit tests apply, and
+// those of the user's command after "--".
+
+// appendTestLogs records the unit tests, unless --no-unit-tests is set, and appends their logs to logs.
+func (r *run) appendTestLogs(ctx context.Context, logs []fsmlog.Log) ([]fsmlog.Log, error) {
 	if r.NoUnitTests {
 		return logs, nil
 	}
@@ -28,12 +31,13 @@ func (r *run) withTests(ctx context.Context, logs []fsmlog.Log) ([]fsmlog.Log, e
 	return append(logs, tests.Logs...), ctx.Err()
 }
 
+// addTests describes a recording of the unit tests in the outcome.
 func (r *run) addTests(tests *fsmbuild.Recording) {
 	r.outcome.Caveats = append(r.outcome.Caveats, tests.Problems...)
 	r.outcome.UnitTests = []runner.UnitTests{{Canister: r.Name, Tests: tests.Tests, Calls: countEntries(tests.Logs)}}
 }
 
-// recordTests runs the unit tests of a build, which name describes.
+// recordTests runs the unit tests of the build b, and returns their entries. name describes the tests to the user.
 func (r *run) recordTests(ctx context.Context, b *fsmbuild.Built, name string) (*fsmbuild.Recording, error) {
 	r.Phase("running " + name)
 	show := r.newProgress()
@@ -49,7 +53,8 @@ func recordingProgress(done, all int) string {
 	return fmt.Sprintf("recorded %d of %s", done, display.Count(uint64(all), "test"))
 }
 
-// recordCommand runs the user's command, saves its logs in the corpus, and returns those that are new there.
+// recordCommand runs the user's command, if there is one. It saves the logs in the corpus, and returns those that are
+// new there.
 func (r *run) recordCommand(ctx context.Context) (added []fsmlog.Log, err error) {
 	if r.Command == nil {
 		return nil, nil
@@ -61,18 +66,19 @@ func (r *run) recordCommand(ctx context.Context) (added []fsmlog.Log, err error)
 	}
 	cli.Println(r.c.ErrOrStderr(), "recording the entries of "+r.Name+" in:"+line)
 
-	r.commandRuns.Lock()
+	r.commandMu.Lock()
 	recording, err := r.built.RecordCommand(ctx, *r.Command)
 	if err == nil {
 		added, err = r.saveRecording(recording)
 	}
-	r.commandRuns.Unlock()
+	r.commandMu.Unlock()
 
-	// An interrupt is the usual end of a server, but may be meant for all of this command.
+	// Ctrl-C is the usual way to stop a recorded server, but the user may also mean to stop cluster fuzz. So do not
+	// search, and say how to.
 	switch interrupted := ctx.Err() != nil; {
 	case interrupted && err == nil:
 		return nil, &cli.ExitError{Code: cli.ExitUndecided,
-			Err: errors.New("interrupted: there is no verdict. To search: " + r.Again)}
+			Err: errors.New("interrupted: there is no verdict. To search: " + r.SearchCommand)}
 	case interrupted:
 		return nil, &cli.ExitError{Code: cli.ExitUndecided, Err: fmt.Errorf("interrupted: %w", err)}
 	case err == nil && recording.Failure != nil:
@@ -125,7 +131,8 @@ func countEntries(logs []fsmlog.Log) (n int) {
 	return n
 }
 
-// checkEntries notes in the outcome if logs have no entry, and reports whether a search can pass all the same.
+// checkEntries reports whether the search has entries to work with: given ones in logs, or else a generator. It makes
+// the outcome undecided without either, and adds a caveat if there is only a generator.
 func (r *run) checkEntries(logs []fsmlog.Log) bool {
 	switch {
 	case slices.ContainsFunc(logs, hasRecorded):

@@ -15,25 +15,29 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/native/record"
 )
 
-// recordAndSearch searches with the files, the logs of the user's command and those of the unit tests. It records the
-// tests first if the cache has nothing to start with, or if the search must be repeatable.
+// Recording a server's unit tests can take a minute. So a timed search starts at once with the logs that the cache has
+// from an earlier recording, which may be stale, and records the tests again concurrently.
+
+// recordAndSearch searches with the files, the logs of the user's command and the logs of the unit tests. It records
+// the tests before the search if there is nothing to start with, or if --steps asks for a repeatable search.
 func (r *run) recordAndSearch(ctx context.Context, files []*logfile.File) error {
 	logs, err := r.recordCommand(ctx)
 	if err != nil {
 		return err
 	}
 
-	var kept *fsmbuild.Recording
+	var cached *fsmbuild.Recording
 	if !r.NoUnitTests && r.Options.Steps == 0 {
-		if kept, err = r.built.KeptTests(ctx); err != nil {
+		if cached, err = r.built.KeptTests(ctx); err != nil {
 			return fmt.Errorf("record the unit tests: %w", err)
 		}
 	}
-	if kept != nil && (len(kept.Logs)+len(kept.Stale) > 0 || r.built.Program.NewGenerator != nil) {
+	if cached != nil && (len(cached.Logs)+len(cached.Stale) > 0 || r.built.Program.NewGenerator != nil) {
 		before := r.outcome
-		err := r.searchWhileRecording(ctx, files, logs, kept)
+		err := r.searchWhileRecording(ctx, files, logs, cached)
 
-		// A machine that listens on a fixed port cannot run concurrently with tests that do so too.
+		// A machine that listens on a fixed port cannot run concurrently with tests that do so too. In that case,
+		// discard this attempt, and record before the search.
 		sharesPort := errors.Is(err, record.ErrPortInUse) ||
 			strings.Contains(fmt.Sprint(err, r.outcome.Undecided), syscall.EADDRINUSE.Error())
 		if !sharesPort || len(r.outcome.Violations) > 0 {
@@ -42,38 +46,38 @@ func (r *run) recordAndSearch(ctx context.Context, files []*logfile.File) error 
 		r.outcome = before
 	}
 
-	if logs, err = r.withTests(ctx, logs); err != nil {
+	if logs, err = r.appendTestLogs(ctx, logs); err != nil {
 		return err
 	}
 	return r.search(ctx, files, logs)
 }
 
-// searchWhileRecording starts the search with the kept logs. Meanwhile it records the tests that a pass waits for, and
-// then the others, for the next search.
+// searchWhileRecording starts the search with the cached logs. Meanwhile it records the tests that the search needs
+// before it can pass. It then records the tests beyond the limits, whose logs only serve the next search.
 func (r *run) searchWhileRecording(ctx context.Context, files []*logfile.File, logs []fsmlog.Log,
-	kept *fsmbuild.Recording) error {
+	cached *fsmbuild.Recording) error {
 	r.outcome.Seed = r.Options.Seed
 	r.outcome.Jobs = r.Options.Jobs
 	var refreshed chan []fsmlog.Log
-	if kept.NeedsRefresh {
+	if cached.NeedsRefresh {
 		refreshed = make(chan []fsmlog.Log, 1)
 	}
 
-	tests, testsErr := kept, error(nil)
+	tests, testsErr := cached, error(nil)
 	recording, stop := context.WithCancel(ctx)
 	var recorder sync.WaitGroup
 	recorder.Go(func() {
-		if kept.NeedsRefresh {
+		if cached.NeedsRefresh {
 			tests, testsErr = r.refreshTests(recording)
 			if testsErr != nil {
-				refreshed <- nil
+				refreshed <- nil // the search must not wait for ever
 				return
 			}
 			refreshed <- slices.Concat(tests.Logs, tests.Stale)
 		}
 		r.built.RecordLateTests(recording)
 	})
-	err := r.searchWith(ctx, files, slices.Concat(logs, kept.Logs, kept.Stale), refreshed)
+	err := r.searchWith(ctx, files, slices.Concat(logs, cached.Logs, cached.Stale), refreshed)
 	stop()
 	recorder.Wait()
 
@@ -85,17 +89,18 @@ func (r *run) searchWhileRecording(ctx context.Context, files []*logfile.File, l
 		r.addTests(tests)
 		r.checkEntries(slices.Concat(logsOf(files), logs, tests.Logs))
 	case ctx.Err() != nil || errors.Is(testsErr, context.Canceled):
+		// The search has ended before the recording, so it has used only stale logs, and cannot pass.
 		names := map[string]bool{}
-		for _, log := range kept.Stale {
+		for _, log := range cached.Stale {
 			names[log.Name] = true
 		}
 		problem := unfinished + ", so a generated entry may come from their earlier version (--steps uses none)"
-		r.addTests(&fsmbuild.Recording{Logs: kept.Stale, Tests: len(names), Problems: []string{problem}})
+		r.addTests(&fsmbuild.Recording{Logs: cached.Stale, Tests: len(names), Problems: []string{problem}})
 
 		if len(r.outcome.Violations)+len(r.outcome.Undecided) == 0 && ctx.Err() == nil {
 			r.outcome.Undecided = []string{unfinished}
 		}
-	case len(r.outcome.Violations) > 0: // which an error would hide
+	case len(r.outcome.Violations) > 0: // returning the error would hide them
 		r.outcome.warn(fmt.Sprintf("%s: %v", unfinished, testsErr))
 	default:
 		return fmt.Errorf("record the unit tests: %w", testsErr)
@@ -103,12 +108,13 @@ func (r *run) searchWhileRecording(ctx context.Context, files []*logfile.File, l
 	return nil
 }
 
-// refreshTests records the tests again. The search shows its progress, since a Listener takes one call at a time.
+// refreshTests records the tests again, concurrently with the search. It must not call the Listener, which takes one
+// call at a time. So it stores its progress in r.recordingStatus, and the search shows that.
 func (r *run) refreshTests(ctx context.Context) (*fsmbuild.Recording, error) {
-	r.refreshing.Store(new("running the unit tests"))
-	defer r.refreshing.Store(nil)
+	r.recordingStatus.Store(new("running the unit tests"))
+	defer r.recordingStatus.Store(nil)
 
-	progress := func(done, all int) { r.refreshing.Store(new(recordingProgress(done, all))) }
+	progress := func(done, all int) { r.recordingStatus.Store(new(recordingProgress(done, all))) }
 	return r.built.RefreshTests(ctx,
 		fsmbuild.RecordOptions{Jobs: r.Options.Jobs, Output: r.log, Progress: progress, Search: r.Options.Duration})
 }

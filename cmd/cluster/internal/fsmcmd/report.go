@@ -22,24 +22,27 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// Report returns the outcome as the result of any other search.
+// This file converts an Outcome of the native judge to a runner.Result, the type in which a module's search reports. So
+// the same code prints and saves both.
+
+// Report returns the outcome as a runner.Result, with its verdict.
 func (o *Outcome) Report() *runner.Result {
 	r := &runner.Result{WithoutModule: true, Seed: o.Seed, Jobs: o.Jobs, Interrupted: o.Interrupted,
 		Steps: o.Stats.Entries, Seconds: o.Stats.Elapsed.Seconds(), Replays: o.replays,
 		Violations: o.failures(o.Violations), Warnings: o.failures(o.Warnings),
-		Canisters: []runner.CanisterResult{o.counts()}, Faults: o.faults(), Raced: o.Stats.Raced,
+		Canisters: []runner.CanisterResult{o.canisterResult()}, Faults: o.faults(), Raced: o.Stats.Raced,
 		Corpus: o.Corpus, CorpusFiles: o.CorpusFiles, UnitTests: o.UnitTests, Accepted: []*accept.Set{o.accepted},
-		IsOfTest: o.isOfTest, KeptGoing: o.keptGoing}
-	if o.isOfTest && !o.isReplay {
+		IsOfTest: o.usesLockstepFSM, KeptGoing: o.keptGoing}
+	if o.usesLockstepFSM && !o.isReplay {
 		o.addDepth(r)
 	}
 
-	// With terms, the output says how to state a property. That is no help while nothing is judged.
+	// If r has Terms, the output advises how to state a property. That is no help while nothing was judged.
 	if o.Stats.Judged > 0 || len(o.Violations) > 0 {
 		r.Terms = goterms.Terms{o.Name: {}}
 	}
 
-	// Only a pass has its caveats in the summary.
+	// A pass has its caveats in the summary. With any other verdict they become notes.
 	var remarks []string
 	switch undecided := o.whyUndecided(); {
 	case len(r.Violations) > 0:
@@ -68,7 +71,7 @@ func (o *Outcome) Report() *runner.Result {
 	return r
 }
 
-// addDepth adds to r what a search has generated and reached.
+// addDepth adds to r how deep a search has gone: the entries of its walks, its coverage, and why it generated nothing.
 func (o *Outcome) addDepth(r *runner.Result) {
 	r.Walked = o.Stats.Walked
 	r.NotGenerated = display.OneLine(cmp.Or(o.noGenerator, o.NotGenerated))
@@ -77,6 +80,8 @@ func (o *Outcome) addDepth(r *runner.Result) {
 	}
 }
 
+// whyUndecided returns the reasons why the outcome is not a pass. It may return some for an outcome with violations
+// too.
 func (o *Outcome) whyUndecided() []string {
 	switch {
 	case len(o.Violations) > 0:
@@ -88,7 +93,7 @@ func (o *Outcome) whyUndecided() []string {
 	return o.Undecided
 }
 
-// heldSummary begins like the summary of a module, which scripts match.
+// heldSummary returns the summary of a pass. It begins like the summary of a module's search, which scripts match.
 func (o *Outcome) heldSummary() runner.Summary {
 	passed := "no check failed"
 	if len(o.Properties) > 0 {
@@ -100,11 +105,12 @@ func (o *Outcome) heldSummary() runner.Summary {
 	}
 
 	s := runner.Say("%s in %s", passed, work).And(runner.Clauses(runner.Caveat, o.Caveats...))
-	return s.Then("%s ran natively, on %s", cmp.Or(o.Machine, o.Name), o.work())
+	return s.Then("%s ran natively, on %s", cmp.Or(o.Machine, o.Name), o.workSummary())
 }
 
-// work counts the judged logs, and the faults and races that were tried with them.
-func (o *Outcome) work() string {
+// workSummary returns a phrase that counts the judged logs and their faults and races, such as "12 logs, with 3 failed
+// writes".
+func (o *Outcome) workSummary() string {
 	s := o.Stats
 	var tried []string
 	if s.Kills > 0 {
@@ -132,7 +138,7 @@ func (o *Outcome) faults() map[sequence.Fault]uint64 {
 	return counts
 }
 
-// kindNotes names all kinds of command that lack entries, and all that never succeeded.
+// kindNotes returns warnings that name the kinds of command that had no entry, and those that never succeeded.
 func (o *Outcome) kindNotes() (notes []string) {
 	var lacking, failing []string
 	for _, k := range o.Kinds {
@@ -154,8 +160,8 @@ func (o *Outcome) kindNotes() (notes []string) {
 	return notes
 }
 
-// counts describes the machine as a program whose only method is Apply.
-func (o *Outcome) counts() runner.CanisterResult {
+// canisterResult returns the counts of calls, for which the machine is a program whose only method is Apply.
+func (o *Outcome) canisterResult() runner.CanisterResult {
 	apply := runner.NamedCounts{Name: metadata.ApplyExport,
 		Calls: o.Stats.Entries, Succeeded: o.Stats.Succeeded}
 	for _, k := range o.Kinds {
@@ -180,17 +186,19 @@ func (o *Outcome) failures(list []*fsmcheck.Violation) []*runner.Failure {
 	return failures
 }
 
+// failure converts a violation or a warning of the judge, and formats the log file that repeats it.
 func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
-	// The entries of a saved violation count as recorded, unless its name depends on them.
+	// The saved file drops the marks of generated entries, so a replay treats them as given. An upgrade difference
+	// keeps them, since its classification depends on them.
 	log := v.Log
 	if !v.IsUpgradeDifference {
-		log = withoutMarks(log)
+		log = withoutGeneratedMarks(log)
 	}
 
 	subject, reason, _ := strings.Cut(display.OneLine(v.Headline), " ")
 	f := &runner.Failure{Problem: sequence.Problem(v.Problem), Canister: o.Name, Key: display.OneLine(v.Key),
 		Subject: subject, Reason: reason, Steps: countCommands(v.Log), ShrunkFrom: v.ShrunkFrom, Confirmed: true,
-		FoundAfter: o.foundAfter[v.Key], Native: o.UnitTests != nil, Lines: entryLines(log), File: o.replayed[v]}
+		FoundAfter: o.foundAfter[v.Key], Native: o.UnitTests != nil, Lines: entryLines(log), File: o.replayFileOf[v]}
 	f.Story = storyOf(v)
 	f.Findings = v.Findings
 	f.Generated = v.Generated
@@ -198,17 +206,19 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 	f.CrossesVersions = crossesVersions(v.Problem)
 	f.IsUpgradeDifference = v.IsUpgradeDifference
 
+	// Name is the suggested name of the saved file.
 	f.Name = string(v.Problem)
-	if row := v.Field; row != nil {
+	if diff := v.Field; diff != nil {
 		f.Name = "field"
-		f.Field = &runner.Field{Name: row.Name, Path: display.OneLine(row.Path), Before: display.OneLine(row.Before),
-			After: display.OneLine(row.After), OtherPaths: escaped(row.OtherPaths), Suspected: row.Suspected}
+		f.Field = &runner.Field{Name: diff.Name, Path: display.OneLine(diff.Path), Before: display.OneLine(diff.Before),
+			After: display.OneLine(diff.After), OtherPaths: escaped(diff.OtherPaths), Suspected: diff.Suspected}
 	}
 	if sequence.IsPlainName(o.Name) {
 		f.Name = strings.TrimLeft(o.Name+"-"+f.Name, "-")
 	}
 
-	// In a file, traps makes any panic a violation. A replay must judge this one by the rule that has found it.
+	// A replay must judge the file by the rule that has found the violation. The problem "traps" in a file makes any
+	// panic a violation, so it is left out if this panic is a violation even without --fail-on.
 	file := logfile.File{Log: log}
 	file.Problem = v.Problem
 	if v.Problem == fsmlog.Traps && !v.NeedsFailOn {
@@ -235,8 +245,8 @@ func causeOf(v *fsmcheck.Violation) string {
 // shownCommands is the number of commands that a story shows at each of its ends.
 const shownCommands = 20
 
-// storyOf returns the steps of v, with its differences below the last one. It leaves out the commands in the middle of
-// a long log, but no call of Snapshot or Restore.
+// storyOf returns the story of v: its steps, with its differences below the last one. It leaves out the commands in the
+// middle of a long log, but no call of Snapshot or Restore, which have the number 0.
 func storyOf(v *fsmcheck.Violation) *story.Story {
 	var steps []story.Step
 	for i, step := range v.Steps {
@@ -257,6 +267,7 @@ func storyOf(v *fsmcheck.Violation) *story.Story {
 	return &story.Story{Steps: steps, Notes: escaped(v.Advice)}
 }
 
+// escaped returns each text as one line, with its control codes escaped.
 func escaped(texts []string) (lines []string) {
 	for _, text := range texts {
 		lines = append(lines, display.OneLine(text))
@@ -281,7 +292,8 @@ func countCommands(log fsmlog.Log) (n int) {
 	return n
 }
 
-// AddToShard adds to a shard's summary what the merged verdict must not lose: kinds, faults, coverage and caveats.
+// AddToShard adds the parts of a native result that the merged verdict of a campaign needs to a shard's summary: the
+// kinds of command, the faults, the coverage and the caveats.
 func AddToShard(s *campaign.Summary, r *runner.Result) {
 	for _, kind := range r.Canisters[0].Methods[0].Commands {
 		name := history.MarkName(r.Canisters[0].Name + "." + metadata.ApplyExport + " with " + kind.Name)

@@ -118,10 +118,10 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 	cancel()
 
 	for want, err := range map[string]error{
-		"package fsmtest":     explain(t.Context(), fmt.Errorf("%w (Landlock)", sandbox.ErrUnavailable), ""),
-		"listener is free":    explain(t.Context(), errors.Join(sandbox.ErrUnavailable, syscall.EBUSY), ""),
-		"failed\nSee the log": explain(t.Context(), errors.New("lockstepFSM failed"), "See the log"),
-		"there is no verdict": explain(interrupted, errors.New("signal: killed"), ""),
+		"package fsmtest":     commandError(t.Context(), fmt.Errorf("%w (Landlock)", sandbox.ErrUnavailable), ""),
+		"listener is free":    commandError(t.Context(), errors.Join(sandbox.ErrUnavailable, syscall.EBUSY), ""),
+		"failed\nSee the log": commandError(t.Context(), errors.New("lockstepFSM failed"), "See the log"),
+		"there is no verdict": commandError(interrupted, errors.New("signal: killed"), ""),
 	} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

@@ -24,20 +24,23 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// Search is a search or a replay of one machine.
+// Search is a search or a replay of one machine with the native judge. cluster fuzz runs one for a package whose tests
+// declare lockstepFSM. NativeRun and Drill use it only to hold their settings.
 type Search struct {
 	Machine
 	Listener
-	// Options has the limits. Run sets the folder, the output and the functions.
+	// Options has the limits and the checks. Run sets its Scratch, Output, Accepted and callbacks.
 	Options fsmcheck.Options
 
-	// Corpus is a folder that exists, or "". Replays has the values of --replay.
-	Corpus      string
+	// Corpus is the folder of --corpus, which must exist, or "".
+	Corpus string
+	// Replays has the values of --replay.
 	Replays     []string
 	NoUnitTests bool
-	// Command is the one after "--", or nil. Again is the command line without it.
+	// Command is the user's command after "--", or nil.
 	Command *record.Command
-	Again   string
+	// SearchCommand is the command line of cluster fuzz without Command. It searches without recording again.
+	SearchCommand string
 	// Out is the folder for the machine's own output, or "".
 	Out string
 	// Upgrade is nil without --upgrade-from.
@@ -46,28 +49,33 @@ type Search struct {
 
 // Listener receives the events of a search. No function may be nil.
 type Listener struct {
-	// Phase is as in fuzz.Listener. Progress gets a line about a phase that has run for so many seconds.
-	Phase    func(name string)
+	// Phase is called with the name of each phase as it begins, as in fuzz.Listener.
+	Phase func(name string)
+	// Progress gets a line that describes the current phase, and the phase's duration so far.
 	Progress func(seconds float64, line string)
-	Found    func(*runner.Failure)
-	// Built gets the hash of the source, and then again that of both versions if there are two.
+	// Found is called for each violation as soon as it is found.
+	Found func(*runner.Failure)
+	// Built gets the hash of the source. With an upgrade, it is called again with a hash of both versions.
 	Built func(id string)
 }
 
-// run is the state of a Search.
+// run holds the state of a Search while it runs. Its methods build the machine, gather logs and call the judge.
 type run struct {
 	*Search
-	c       *cobra.Command
+	c *cobra.Command
+	// scratch is a temporary folder for the builds and the machines' data.
 	scratch string
-	log     *machineLog
+	// log receives what the machines and the unit tests print.
+	log *machineLog
+	// built is nil until the machine is built.
 	built   *fsmbuild.Built
 	outcome Outcome
 	// upgrade is nil without --upgrade-from.
 	upgrade *upgradeRun
-	// commandRuns is locked while the user's command runs.
-	commandRuns sync.Mutex
-	// refreshing has the progress of a recording that the search waits for, or nil.
-	refreshing atomic.Pointer[string]
+	// commandMu is held while the user's command runs, so that the cleanup after a signal waits for it.
+	commandMu sync.Mutex
+	// recordingStatus has a line about the progress of a concurrent recording, or nil if there is none.
+	recordingStatus atomic.Pointer[string]
 }
 
 // Run builds the machine, gathers its logs, and judges them.
@@ -91,7 +99,7 @@ func (s *Search) Run(c *cobra.Command) (*runner.Result, error) {
 	return result, nil
 }
 
-// inScratch calls work while r has its folder and its log, with a context that a signal ends.
+// inScratch creates r.scratch and r.log, calls work with a context that a signal cancels, and cleans up.
 func (r *run) inScratch(work func(context.Context) error) (err error) {
 	if r.log, err = newMachineLog(r.Out); err != nil {
 		return fmt.Errorf("--out: %w", err)
@@ -102,8 +110,8 @@ func (r *run) inScratch(work func(context.Context) error) (err error) {
 
 	cleanUp := func() {
 		// Even a second signal must not end this process before the command, which is killed within seconds.
-		r.commandRuns.Lock()
-		defer r.commandRuns.Unlock()
+		r.commandMu.Lock()
+		defer r.commandMu.Unlock()
 		cli.RemoveBusy(r.scratch)
 	}
 	ctx, forget := cli.CancelledBySignalWithUndo(r.c, "ending the search", cleanUp)
@@ -120,12 +128,13 @@ func (r *run) inScratch(work func(context.Context) error) (err error) {
 	r.outcome.Interrupted = ctx.Err() != nil
 	r.outcome.LogNote = logNote
 	if err != nil {
-		return explain(ctx, err, logNote)
+		return commandError(ctx, err, logNote)
 	}
 	return nil
 }
 
-// newScratch returns the absolute path of a new folder. It has no links, which the sandbox requires.
+// newScratch creates a temporary folder, and returns its absolute path. The path has no symbolic links, as the sandbox
+// requires.
 func newScratch() (string, error) {
 	parent, err := filepath.Abs(os.TempDir())
 	if err == nil {
@@ -137,8 +146,9 @@ func newScratch() (string, error) {
 	return os.MkdirTemp(parent, "lockstep-fuzz-")
 }
 
-// explain returns the command's error for a search that has no result.
-func explain(ctx context.Context, err error, logNote string) error {
+// commandError returns the error that the command reports when err has ended a search without a result. It sets the
+// exit code of an interrupt, and adds advice. logNote is Outcome.LogNote.
+func commandError(ctx context.Context, err error, logNote string) error {
 	switch {
 	case errors.As(err, new(*cli.ExitError)):
 		return err
@@ -157,7 +167,8 @@ func explain(ctx context.Context, err error, logNote string) error {
 	return err
 }
 
-// readFiles returns the files of --replay or --corpus. It comes first, so that a mistake does not wait for the build.
+// readFiles returns the files of --replay or --corpus, without the corpus files that cannot run. It is called before
+// the build, so that a mistake is reported at once.
 func (r *run) readFiles() ([]*logfile.File, error) {
 	files, err := readReplays(r.Replays)
 	if err != nil {
@@ -186,7 +197,7 @@ func (r *run) readFiles() ([]*logfile.File, error) {
 	return files, nil
 }
 
-// build sets r.built.
+// build builds the machine's test binary, and sets r.built.
 func (r *run) build(ctx context.Context, o fsmbuild.Options) (err error) {
 	if err := r.checkSandbox(ctx); err != nil {
 		return err
@@ -203,6 +214,7 @@ func (r *run) needsRace(files []*logfile.File) bool {
 	return r.Options.Race || slices.ContainsFunc(files, isRace)
 }
 
+// buildAndJudge builds the machine of lockstepFSM, and then replays the files or searches.
 func (r *run) buildAndJudge(ctx context.Context, files []*logfile.File) error {
 	if err := r.build(ctx, fsmbuild.Options{Phase: r.Phase, Race: r.needsRace(files)}); err != nil {
 		return err
@@ -210,8 +222,10 @@ func (r *run) buildAndJudge(ctx context.Context, files []*logfile.File) error {
 	r.Phase("")
 	r.Built(r.built.ID)
 	r.outcome.addBuild(r.built)
-	r.outcome.isOfTest = true
-	for _, warning := range r.built.Warnings { // the verdict may be long in coming, or fail to come
+	r.outcome.usesLockstepFSM = true
+
+	// Print the warnings now, since the verdict may take long or never come.
+	for _, warning := range r.built.Warnings {
 		cli.Println(r.c.ErrOrStderr(), "warning:", display.OneLine(warning))
 	}
 
@@ -219,38 +233,42 @@ func (r *run) buildAndJudge(ctx context.Context, files []*logfile.File) error {
 		return r.replay(ctx, files)
 	}
 	if r.upgrade != nil {
-		return r.searchBoth(ctx, files)
+		return r.searchWithUpgrade(ctx, files)
 	}
 	return r.recordAndSearch(ctx, files)
 }
 
-// searchBoth judges the upgrade and then the new version by itself, each with half of the limits.
-func (r *run) searchBoth(ctx context.Context, files []*logfile.File) error {
+// searchWithUpgrade judges the upgrade, and then the new version by itself, each with half of the limits.
+func (r *run) searchWithUpgrade(ctx context.Context, files []*logfile.File) error {
 	if err := r.prepareOld(ctx, !r.NoUnitTests); err != nil {
 		return err
 	}
-	r.Built(fmt.Sprintf("%x", sha256.Sum256([]byte(r.built.ID+r.upgrade.id))))
+	r.Built(fmt.Sprintf("%x", sha256.Sum256([]byte(r.built.ID+r.upgrade.oldID))))
+
 	recorded, err := r.recordCommand(ctx)
 	if err == nil {
-		recorded, err = r.withTests(ctx, recorded)
+		recorded, err = r.appendTestLogs(ctx, recorded)
 	}
 	if err != nil {
 		return err
 	}
 
 	saved, others := splitUpgrades(files)
-	if err := r.searchUpgrade(ctx, saved, append(plainLogs(others), recorded...)); err != nil {
+	if err := r.searchUpgrade(ctx, saved, append(givenLogs(others), recorded...)); err != nil {
 		return err
 	}
 	r.outcome.Stats.Kills += r.upgrade.outcome.Stats.Kills
 
 	r.Options = halved(r.Options)
+
+	// A search without limits would keep the upgrade's violation from being reported.
 	isEndless := r.Options.Steps == 0 && r.Options.Duration == 0
 	if isEndless && len(r.upgrade.outcome.Violations) > 0 && !r.Options.KeepGoing {
 		return nil
 	}
+
 	err = r.search(ctx, others, recorded)
-	if err != nil && len(r.upgrade.outcome.Violations) > 0 { // which an error would hide
+	if err != nil && len(r.upgrade.outcome.Violations) > 0 { // returning the error would hide them
 		r.outcome.Undecided = append(r.outcome.Undecided, err.Error())
 		return nil
 	}

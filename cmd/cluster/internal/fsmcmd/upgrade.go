@@ -19,13 +19,17 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
+// This file judges an upgrade natively: it builds the old version of --upgrade-from, and has the judge pass logs and
+// snapshots between the two versions. upgrade_module.go adds what a native run needs, and upgrade_report.go words the
+// verdict.
+
 // These are the words of --fail-on that need an old version. No sequence can name them.
 const (
 	ProblemRollback           = sequence.Problem(fsmlog.Rollbacks)
 	ProblemUpgradeDifferences = sequence.Problem(fsmlog.UpgradeDifferences)
 )
 
-// Upgrade is the --upgrade-from of a machine.
+// Upgrade describes the upgrade to judge: from the old version in --upgrade-from to the version under test.
 type Upgrade struct {
 	From *application.OldVersion
 	// FailOn may have ProblemRollback and ProblemUpgradeDifferences.
@@ -37,29 +41,34 @@ type Upgrade struct {
 // upgradeRun is the state of the checks across versions.
 type upgradeRun struct {
 	*Upgrade
-	// limits are the options of its search.
+	// limits are the options of the upgrade's search.
 	limits fsmcheck.Options
-	// checks is nil until the old version is built and recorded. id is the hash of its source.
+	// checks is nil until the old version is built and recorded.
 	checks *fsmcheck.Upgrade
-	id     string
-	// creationAdvice is that of the old version's fsmbuild.Built.
+	// oldID is the hash of the old version's source, or "" until that is built.
+	oldID string
+	// creationAdvice is the old version's fsmbuild.Built.CreationAdvice.
 	creationAdvice string
 
-	// isCopyRefused is set if the module has refused the upgrade that copies fields.
+	// isCopyRefused is set if the module has refused Lockstep's own upgrade, which copies the state's fields.
 	isCopyRefused bool
 
+	// outcome sums the results of the upgrade's search and replays. It is separate from the outcome of the other
+	// checks.
 	outcome Outcome
-	// searched is the result of the search alone, without those of saved logs, or nil.
-	searched *fsmcheck.Result
-	// isJudged is set once the judge has returned. Otherwise obstacle says in a few words why not, and cause may have
-	// the details.
+	// searchResult is the result of the search alone, without the replays of saved violations, or nil.
+	searchResult *fsmcheck.Result
+	// isJudged is set once the judge has returned a result.
 	isJudged bool
+	// obstacle says in a few words why the upgrade was not judged. It has no meaning once isJudged is set.
 	obstacle string
-	cause    error
+	// cause is the error behind obstacle, or nil.
+	cause error
 }
 
-// unlimitedUpgrade is the time of the upgrade in a search without limits, whose other part must begin too.
-const unlimitedUpgrade = 5 * time.Minute
+// defaultUpgradeDuration limits the upgrade's search if the whole search has no limit, so that the other checks begin
+// too.
+const defaultUpgradeDuration = 5 * time.Minute
 
 // newUpgradeRun returns the state for u, with half of the limits in o. It returns nil if u is nil.
 func newUpgradeRun(name string, u *Upgrade, o fsmcheck.Options) *upgradeRun {
@@ -68,24 +77,25 @@ func newUpgradeRun(name string, u *Upgrade, o fsmcheck.Options) *upgradeRun {
 	}
 
 	o = halved(o)
-	o.NeedAllKinds = false // the old version lacks the new ones
+	o.NeedAllKinds = false // the old version lacks the new kinds of command
 	o.Race = false
 	o.FailOnRaces = false
 	o.FailOnDiskErrors = false
 	if o.Steps == 0 && o.Duration == 0 {
-		o.Duration = unlimitedUpgrade
+		o.Duration = defaultUpgradeDuration
 	}
 	return &upgradeRun{Upgrade: u, limits: o, outcome: Outcome{Name: name},
 		obstacle: "no file is the log of an upgrade"}
 }
 
-// halved rounds up, since 0 means no limit.
+// halved returns o with half of its steps and duration. It rounds up, since 0 means no limit.
 func halved(o fsmcheck.Options) fsmcheck.Options {
 	o.Steps -= o.Steps / 2
 	o.Duration -= o.Duration / 2
 	return o
 }
 
+// crossesVersions reports whether a problem needs both versions.
 func crossesVersions(p fsmlog.Problem) bool {
 	return p == fsmlog.Upgrades || p == fsmlog.Rollbacks
 }
@@ -113,7 +123,8 @@ func skipUpgrades(files []*logfile.File) (others []*logfile.File, skipped []erro
 	return others, skipped
 }
 
-// prepareOld builds the old version and may record its tests, unless that is done. The new version must be built.
+// prepareOld builds the old version, records its unit tests if withTests is set, and sets r.upgrade.checks. After a
+// success, further calls do nothing. The new version must already be built.
 func (r *run) prepareOld(ctx context.Context, withTests bool) error {
 	u := r.upgrade
 	if u.checks != nil {
@@ -129,9 +140,12 @@ func (r *run) prepareOld(ctx context.Context, withTests bool) error {
 	if err != nil {
 		return errors.New("--upgrade-from: " + u.From.Explain(ctx, err))
 	}
-	u.id = old.ID
+
+	u.oldID = old.ID
 	u.creationAdvice = u.From.Reword(old.CreationAdvice)
 	u.outcome.Describe = r.outcome.Describe
+
+	// The verdict needs a caveat for whatever weakens the comparison of the versions.
 	u.addOldWarnings(slices.Concat(u.From.Warnings(), old.Warnings))
 	if old.Creation != r.built.Creation { // other settings may explain a difference
 		u.outcome.Caveats = append(u.outcome.Caveats, old.CreationCaveat())
@@ -172,7 +186,8 @@ func (u *upgradeRun) addOldWarnings(warnings []string) {
 	}
 }
 
-// searchUpgrade replays the saved violations of a corpus, and then searches. logs are those of the new version.
+// searchUpgrade replays the saved violations of upgrades, and then searches for new ones. logs are the logs of the new
+// version.
 func (r *run) searchUpgrade(ctx context.Context, saved []*logfile.File, logs []fsmlog.Log) error {
 	u := r.upgrade
 	o := &u.outcome
@@ -186,31 +201,33 @@ func (r *run) searchUpgrade(ctx context.Context, saved []*logfile.File, logs []f
 			return err
 		}
 
-		// A corpus may be shared with a host or a job that cannot kill.
+		// A corpus may be shared with a host or a CI job that cannot inject kills. There, a saved crash gives a caveat,
+		// and does not make the upgrade undecided.
 		cannotKill := u.limits.NoCrashes || sandbox.CanWatch() != nil
 		if needsFault(f) && cannotKill && len(result.Violations) == 0 && len(result.Undecided) > 0 {
 			o.Undecided = o.Undecided[:known]
 			r.outcome.CorpusFiles.NotRunnable++
 			o.Caveats = append(o.Caveats, fmt.Sprintf("%s was not repeated (%s)", f.Name, result.Undecided[0]))
 		}
-		if ctx.Err() != nil || len(o.Violations) > 0 && !u.limits.KeepGoing {
+		if ctx.Err() != nil || (len(o.Violations) > 0 && !u.limits.KeepGoing) {
 			return nil
 		}
 	}
 
 	u.isJudged = false
-	result, err := r.judge(ctx, u.checks.Search, logs, r.followed(u.limits, o))
+	result, err := r.judge(ctx, u.checks.Search, logs, r.withListener(u.limits, o))
 	if err != nil {
 		return fmt.Errorf("the upgrade from %s: %w", u.From.Given, err)
 	}
-	u.searched = result
+	u.searchResult = result
 	o.add(result)
 	o.Interrupted = ctx.Err() != nil
 	u.isJudged = true
 	return nil
 }
 
-// replayUpgrade judges the saved violation of an upgrade or a rollback, and adds the result to that of the upgrade.
+// replayUpgrade judges the saved violation of an upgrade or a rollback. It returns the result, and also adds it to the
+// upgrade's outcome.
 func (r *run) replayUpgrade(ctx context.Context, f *logfile.File) (*fsmcheck.Result, error) {
 	u := r.upgrade
 	if u == nil {

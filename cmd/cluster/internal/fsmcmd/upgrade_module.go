@@ -16,8 +16,12 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/gostate"
 )
 
-// SetUpgrades makes Add judge the upgrades of the machines that have an old version. The target must still have their
-// old modules. It returns an error if there is no such machine for failOn, which is Upgrade.FailOn.
+// This file judges the upgrade of a raft.FSM that was searched as a module, as a part of its NativeRun. A module's
+// upgrade copies the state's fields. On the user's own Raft, the new version reads old snapshots and logs instead, and
+// only the native judge tests that.
+
+// SetUpgrades makes Add judge the upgrade of each machine that has an old version. Call it while the target still has
+// the old modules. failOn is Upgrade.FailOn; if it is not empty and no machine has an old version, that is an error.
 func (s *NativeRun) SetUpgrades(olds application.OldVersions, failOn sequence.Set[sequence.Problem]) error {
 	s.upgrades = map[string]*upgradeRun{}
 	for _, a := range s.machines() {
@@ -33,10 +37,10 @@ func (s *NativeRun) SetUpgrades(olds application.OldVersions, failOn sequence.Se
 		upgrade := &Upgrade{From: from, FailOn: failOn, Module: oldModule(a)}
 		u := newUpgradeRun(a.Name, upgrade, s.Options)
 		if u.limits.Steps > 0 {
-			u.limits.Steps = max(u.limits.Steps, leastSteps)
+			u.limits.Steps = max(u.limits.Steps, minNativeSteps)
 		}
 		if u.limits.Duration > 0 {
-			u.limits.Duration = max(u.limits.Duration, leastDuration)
+			u.limits.Duration = max(u.limits.Duration, minNativeDuration)
 		}
 		s.upgrades[a.Name] = u
 		if a.UpgradeArg != nil && !slices.Equal(s.newModule(a).Arg, a.UpgradeArg) {
@@ -50,27 +54,30 @@ func (s *NativeRun) SetUpgrades(olds application.OldVersions, failOn sequence.Se
 	return nil
 }
 
-// DropOld leaves the old module of a machine out of the target, after it has refused the upgrade that copies fields.
+// DropOld removes the old module of a machine from the target, after the module has refused the upgrade that copies
+// fields. Add still judges the upgrade natively.
 func (s *NativeRun) DropOld(name string) (err error) {
 	s.upgrades[name].isCopyRefused = true
 	s.Target, err = s.Target.WithoutOld(name)
 	return err
 }
 
-// oldModule returns Upgrade.Module for a.
+// oldModule returns Upgrade.Module for a: the constructor and the argument with which the old version's machine is
+// created.
 func oldModule(a *runner.App) *gobuild.ModuleFSM {
 	if a.Old != nil && application.IsFSM(*a.Old) {
 		return &gobuild.ModuleFSM{FSM: gostate.FSMOf(a.Old.Wasm), Arg: a.Old.Arg}
 	}
-	if a.Arg != nil { // with other arguments than those of --init, the versions would differ
+	if a.Arg != nil { // use --init for both versions, since other arguments would make them differ
 		return &gobuild.ModuleFSM{FSM: a.FSM, Arg: a.Arg}
 	}
 	return nil
 }
 
-// newModule returns the creation of the version under test.
+// newModule returns the constructor and the argument with which the new version's machine is created.
 func (s *NativeRun) newModule(a *runner.App) *gobuild.ModuleFSM {
-	// Under two limits, even the same code would differ. So --upgrade-arg counts only for another constructor.
+	// With different arguments, such as two size limits, even the same code would differ. So the new version gets the
+	// old argument, and --upgrade-arg counts only if the constructor has changed.
 	if u := s.upgrades[a.Name]; u != nil && u.Module != nil && u.Module.Creation == a.FSM.Creation {
 		return &gobuild.ModuleFSM{FSM: a.FSM, Arg: u.Module.Arg}
 	}
@@ -80,19 +87,21 @@ func (s *NativeRun) newModule(a *runner.App) *gobuild.ModuleFSM {
 	return &gobuild.ModuleFSM{FSM: a.FSM, Arg: a.Arg}
 }
 
-// searchesUpgrade reports whether the judge is to search the upgrade of a, if it can run.
+// searchesUpgrade reports whether the native run includes a search of the upgrade of a. That needs the old version's
+// source.
 func (s *NativeRun) searchesUpgrade(a *runner.App) bool {
 	u := s.upgrades[a.Name]
 	return u != nil && !s.isReplay && gobuild.IsPackage(u.From.Path)
 }
 
-// judgesUpgrade is like searchesUpgrade, but also reports the replay of an upgrade's log.
+// judgesUpgrade reports whether the native run searches the upgrade of a, or replays a saved violation of it.
 func (s *NativeRun) judgesUpgrade(a *runner.App) bool {
 	saved, _ := splitUpgrades(s.files[a.Name])
 	return s.searchesUpgrade(a) || s.upgrades[a.Name] != nil && len(saved) > 0
 }
 
-// judgeUpgrade searches the upgrade of a. A failure leaves the other checks to run.
+// judgeUpgrade searches the upgrade of a. It stores an error in the upgrade's cause instead of returning it, so that
+// the other checks still run. Before each stage, it sets the obstacle that applies if the stage fails.
 func (s *NativeRun) judgeUpgrade(ctx context.Context, r *run, a *runner.App) {
 	u := r.upgrade
 	u.obstacle = "the native build of the old version failed"
@@ -112,30 +121,32 @@ func (s *NativeRun) judgeUpgrade(ctx context.Context, r *run, a *runner.App) {
 
 	saved, others := splitUpgrades(s.files[a.Name])
 	canGenerate := r.built.Program.NewGenerator != nil
-	logs := withSearched(append(plainLogs(others), tests.Logs...), s.logs[a.Name], canGenerate)
+	logs := appendSearchLogs(append(givenLogs(others), tests.Logs...), s.logs[a.Name], canGenerate)
 	caveats := slices.Clone(u.outcome.Caveats)
-	u.shareLogs(logs)
+	u.lendLogsToOld(logs)
 	u.widenLimits()
 	if u.cause = r.searchUpgrade(ctx, saved, logs); u.cause == nil {
 		r.outcome.Corpus += len(saved)
 	}
 
-	// Valid entries may need a token or a checksum, which only those of --call or of a recording have.
+	// If no entry has succeeded, search again with the new version's logs in place of generated ones. Valid entries may
+	// need a token or a checksum, which only the entries of --call or of a recording have.
 	o := &u.outcome
-	hasNoSuccess := u.cause == nil && len(o.Violations) == 0 && u.searched != nil && u.searched.Stats.Succeeded == 0
+	hasNoSuccess := u.cause == nil && len(o.Violations) == 0 && u.searchResult != nil &&
+		u.searchResult.Stats.Succeeded == 0
 	if hasNoSuccess && countEntries(u.checks.OldLogs) == 0 && len(logs) > 0 && ctx.Err() == nil {
-		isOfSearch := func(reason string) bool { return slices.Contains(u.searched.Undecided, reason) }
+		isOfSearch := func(reason string) bool { return slices.Contains(u.searchResult.Undecided, reason) }
 		o.Undecided = slices.DeleteFunc(o.Undecided, isOfSearch)
 		o.Caveats = caveats
 		u.checks.Old.NewGenerator = nil
-		u.shareLogs(logs)
+		u.lendLogsToOld(logs)
 		u.widenLimits()
 		u.cause = r.searchUpgrade(ctx, nil, logs)
 	}
 }
 
-// widenLimits makes room for all old logs. The limits may have been chosen for the module's search, and must not leave
-// the upgrade undecided.
+// widenLimits raises the limits until all logs of the old version fit. The user may have chosen the limits for the
+// module's search, and they must not leave the upgrade undecided.
 func (u *upgradeRun) widenLimits() {
 	u.limits.FinishRecorded = true
 	if u.limits.Steps > 0 {
@@ -143,14 +154,14 @@ func (u *upgradeRun) widenLimits() {
 	}
 }
 
-// shareLogs gives the new version's logs to an old one that has no entries, as the search of the modules does. They
-// count as generated, since no old server may have sent them.
-func (u *upgradeRun) shareLogs(logs []fsmlog.Log) {
+// lendLogsToOld gives the new version's logs to an old version that has neither entries nor a generator, as the
+// modules' search does. The entries count as generated, since no old server may ever have sent them.
+func (u *upgradeRun) lendLogsToOld(logs []fsmlog.Log) {
 	if countEntries(u.checks.OldLogs) > 0 || u.checks.Old.NewGenerator != nil || len(logs) == 0 {
 		return
 	}
 
-	// The given logs come first. Those of the search may be hundreds.
+	// The modules' search may add hundreds of logs. The given logs come first, so the limit keeps them.
 	const mostLogs = 16
 	for _, log := range logs[:min(len(logs), mostLogs)] {
 		log.Entries = slices.Clone(log.Entries)
@@ -162,9 +173,9 @@ func (u *upgradeRun) shareLogs(logs []fsmlog.Log) {
 	u.outcome.Caveats = append(u.outcome.Caveats, "the old version had only entries of the new one")
 }
 
-// withSearched appends to logs those of the module's search that have a further entry, as from --call or a recording.
-// Generated entries count only if the judge cannot generate its own.
-func withSearched(logs, searched []fsmlog.Log, canGenerate bool) []fsmlog.Log {
+// appendSearchLogs appends to logs each log of the module's search that has a new entry, such as one from --call or a
+// recording. A generated entry counts as new only if the judge cannot generate its own.
+func appendSearchLogs(logs, searched []fsmlog.Log, canGenerate bool) []fsmlog.Log {
 	known := map[string]bool{}
 	learn := func(log fsmlog.Log) {
 		for _, e := range log.Entries {
@@ -185,8 +196,9 @@ func withSearched(logs, searched []fsmlog.Log, canGenerate bool) []fsmlog.Log {
 	return logs
 }
 
-// endUpgrade gives the upgrade of the machine of m, if it has one, what the whole native run has shown.
-func (s *NativeRun) endUpgrade(m *merger) {
+// finishUpgrade updates the upgrade of the machine of m, if it has one, after the native run. It decides whether an
+// undecided upgrade counts as not tried, which need not fail the search, and sets the final obstacle.
+func (s *NativeRun) finishUpgrade(m *merger) {
 	u := s.upgrades[m.app.Name]
 	if u == nil {
 		return
@@ -194,10 +206,12 @@ func (s *NativeRun) endUpgrade(m *merger) {
 
 	u.outcome.LogNote = m.outcome.LogNote
 
-	// The judge is undecided about any machine that cannot run in the sandbox. That must not fail its module's search.
+	// The judge is undecided about any machine that cannot run in the sandbox. That must not fail the module's search.
 	cannotRun := !s.isReplay && !s.Interrupted && !m.onlyUpgrade && m.outcome.cannotRun()
+
 	// Nor must a lack of valid entries, if the user has left out the tests that would supply them.
 	lacksTests := !s.isReplay && !s.Interrupted && s.NoUnitTests && len(u.outcome.Violations) == 0
+
 	switch reasons := u.outcome.whyUndecided(); {
 	case u.isJudged && lacksTests && len(reasons) > 0:
 		u.isJudged = false
@@ -210,16 +224,17 @@ func (s *NativeRun) endUpgrade(m *merger) {
 		u.isJudged = false
 		u.obstacle = "the machine does not run natively"
 		u.cause = errors.New(strings.Join(u.outcome.Undecided, "; "))
-	case u.isJudged && !s.isReplay:
+	case u.isJudged && !s.isReplay: // the judge's verdict stands
 	case u.From.Path != "" && !gobuild.IsPackage(u.From.Path):
 		u.obstacle = noSource
-	case s.Interrupted || m.obstacle != "" && u.cause == nil:
+	case s.Interrupted || (m.obstacle != "" && u.cause == nil):
 		u.obstacle = m.obstacle
-		u.cause = nil // the merger notes it
+		u.cause = nil // the merger reports the cause
 	}
 }
 
-// cannotRun reports whether the judge has lost at least half of its logs to crashes, hangs or the sandbox.
+// cannotRun reports whether the judge is undecided, and has lost at least half of its logs to crashes, hangs or the
+// sandbox.
 func (o *Outcome) cannotRun() bool {
 	return len(o.Violations) == 0 && len(o.Undecided) > 0 && o.Stats.Lost >= o.Stats.Judged &&
 		!slices.Contains(o.Undecided, noValidEntry)
@@ -236,7 +251,7 @@ func (s *NativeRun) addUpgrades(result *runner.Result) {
 	addUpgrades(result, s.isReplay, upgrades...)
 }
 
-// UnusableOld returns the error of an old version that Add could not build natively, and that has no module either.
+// UnusableOld returns an error if an old version could be built neither as a module nor natively. Call it after Add.
 func (s *NativeRun) UnusableOld() error {
 	for _, a := range s.machines() {
 		if u := s.upgrades[a.Name]; u != nil && u.From.Unbuilt != nil && u.checks == nil && u.cause != nil {
@@ -246,11 +261,12 @@ func (s *NativeRun) UnusableOld() error {
 	return nil
 }
 
-// UnbuiltIDs returns the hashes of the old versions that Add has built natively, and that have no module.
+// UnbuiltIDs returns the source hashes of the old versions that Add has built natively, but that could not be built as
+// modules.
 func (s *NativeRun) UnbuiltIDs() (ids [][]byte) {
 	for _, a := range s.machines() {
-		if u := s.upgrades[a.Name]; u != nil && u.From.Unbuilt != nil && u.id != "" {
-			ids = append(ids, []byte(u.id))
+		if u := s.upgrades[a.Name]; u != nil && u.From.Unbuilt != nil && u.oldID != "" {
+			ids = append(ids, []byte(u.oldID))
 		}
 	}
 	return ids

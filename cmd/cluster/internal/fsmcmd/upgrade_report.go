@@ -11,13 +11,15 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
+// This file words the verdict on a natively judged upgrade, and adds it to the result of the other checks.
+
 // addUpgrades adds the outcomes of upgrades to the result of all other checks.
 func addUpgrades(r *runner.Result, isReplay bool, upgrades ...*upgradeRun) {
 	var verdicts []runner.FSMUpgrade
 	for _, u := range upgrades {
 		u.outcome.isReplay = isReplay
 		verdicts = append(verdicts, u.verdict())
-		if !isReplay { // which reports the failures of each file
+		if !isReplay { // a replay has already reported the failures of each file
 			u.addFailures(r)
 		}
 		r.Notes = ordered.Add(escaped(u.notes()), r.Notes...)
@@ -25,6 +27,7 @@ func addUpgrades(r *runner.Result, isReplay bool, upgrades ...*upgradeRun) {
 	r.AddFSMUpgrades(verdicts)
 }
 
+// addFailures puts the upgrade's violations and warnings before those of r. A violation becomes the verdict of r.
 func (u *upgradeRun) addFailures(r *runner.Result) {
 	o := &u.outcome
 	violations := o.failures(o.Violations)
@@ -36,13 +39,14 @@ func (u *upgradeRun) addFailures(r *runner.Result) {
 		return
 	}
 
-	// The summary of the other checks has their caveats, which would be lost with it.
+	// The violation replaces the summary of the other checks. Keep that as a note, since it has their caveats.
 	if r.Verdict != verdict.Violation {
 		r.Notes = append(r.Notes, "note: apart from the upgrade, "+r.Terms.Render(r.Wording()))
 	}
 	r.ConcludeViolation(violations[0])
 }
 
+// verdict returns the verdict on the upgrade, with its summary.
 func (u *upgradeRun) verdict() runner.FSMUpgrade {
 	o := &u.outcome
 	v := runner.FSMUpgrade{Canister: o.Name, From: u.From.String(), Steps: o.Stats.Entries}
@@ -54,7 +58,7 @@ func (u *upgradeRun) verdict() runner.FSMUpgrade {
 		v.Clauses = runner.Say("%s has %s", subject, display.Count(uint64(len(o.Violations)), "violation"))
 	case !u.isJudged:
 		v.Verdict = verdict.NotTried
-		need := u.whyNeeded()
+		need := u.whyRequired()
 		if need != "" {
 			v.Verdict = verdict.Undecided
 		}
@@ -88,8 +92,9 @@ func (u *upgradeRun) verdict() runner.FSMUpgrade {
 	return v
 }
 
-// whyNeeded returns the end of a clause that says why an upgrade that was not tried is undecided, or "".
-func (u *upgradeRun) whyNeeded() string {
+// whyRequired returns the reason why an upgrade that was not tried makes the search undecided, as the end of a clause.
+// It returns "" if the search can pass without it.
+func (u *upgradeRun) whyRequired() string {
 	switch {
 	case len(u.FailOn) > 0:
 		return fmt.Sprintf(", so --fail-on %s judged nothing", u.FailOn)
@@ -121,7 +126,7 @@ func (u *upgradeRun) warningSummary() string {
 	return fmt.Sprintf("%s (%s)", display.Count(uint64(n), "warning"), strings.Join(headlines, "; "))
 }
 
-// notes returns the lines for what the verdict on the upgrade leaves out.
+// notes returns a line for each fact about the upgrade that its summary leaves out.
 func (u *upgradeRun) notes() []string {
 	o := &u.outcome
 	notes := slices.Clone(o.notes)

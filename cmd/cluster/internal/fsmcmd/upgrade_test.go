@@ -116,13 +116,13 @@ func TestUndecidedUpgradeOfAModule(t *testing.T) {
 		u.outcome.Undecided = []string{"no entry succeeded"}
 
 		s.NoUnitTests = false
-		s.endUpgrade(newMerger(nil, Outcome{Result: others}))
+		s.finishUpgrade(newMerger(nil, Outcome{Result: others}))
 		if got := u.verdict(); got.Verdict != want {
 			t.Errorf("got %+v, want %s", got, want)
 		}
 
 		s.NoUnitTests = true
-		s.endUpgrade(newMerger(nil, Outcome{Result: others}))
+		s.finishUpgrade(newMerger(nil, Outcome{Result: others}))
 		if got := u.verdict(); got.Verdict != verdict.NotTried {
 			t.Errorf("with --no-unit-tests: got %+v", got)
 		}
@@ -175,7 +175,7 @@ func TestUpgradeGetsTheSearchsFurtherEntries(t *testing.T) {
 
 	for canGenerate, want := range map[bool]string{true: "test call ", false: "test call generated "} {
 		got := ""
-		for _, log := range withSearched(tests, searched, canGenerate) {
+		for _, log := range appendSearchLogs(tests, searched, canGenerate) {
 			got += log.Name + " "
 		}
 		if got != want {
