@@ -15,18 +15,25 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// recordSearch puts the result of a search into the shard's summary, if it has one. report is the search's page, or "".
-// accepted is the result of CountAccepted.
-func (f *fuzzOutput) recordSearch(r *runner.Result, report, accepted string) {
-	s := f.o.shard.Summary
+// With --shard, a search is one host's part of a campaign. This file copies its result into the shard's summary, from
+// which cluster chaos merge computes one verdict.
+
+// addToShard puts the result of a search into the shard's summary, if there is one. report is the path of the HTML
+// page, or "". accepted is the sentence that Result.CountAccepted has returned.
+func (f *fuzzOutput) addToShard(r *runner.Result, report, accepted string) {
+	s := f.opts.shard.Summary
 	if s == nil {
 		return
 	}
-	if s.State = campaign.Finished; r.Interrupted {
+
+	s.State = campaign.Finished
+	if r.Interrupted {
 		s.State = campaign.Interrupted
 	}
 	s.Runs.Add(r.Verdict)
 	s.Steps = r.Steps
+
+	// Count the faults and each method's successes, so that the merge can tell which never occurred in any shard.
 	s.Marks, s.Struck = map[history.MarkName]uint64{}, map[string]uint64{}
 	for _, fault := range sequence.Faults {
 		if !f.cfg.Off.Has(fault) {
@@ -39,8 +46,10 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report, accepted string) {
 			s.Reachable, s.Marks[name] = append(s.Reachable, name), m.Succeeded+m.Served
 		}
 	}
+
+	// The notice says what this shard has not checked.
 	if !JudgesProperties(r) && !f.cfg.RequiresTwins() {
-		s.Notice = testcmd.WhyNotJudged(&f.o.own, f.o.modules)
+		s.Notice = testcmd.WhyNotJudged(&f.opts.spec, f.opts.modules)
 	}
 	if notice := r.NativeRunNotice(); notice != "" {
 		s.Notice = strings.TrimSpace(fmt.Sprintf("%s In shard %s, %s.", s.Notice, s.Shard, notice))
@@ -51,7 +60,9 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report, accepted string) {
 	if !strings.Contains(s.Notice, accepted) {
 		s.Notice = strings.TrimSpace(fmt.Sprintf("%s In shard %s, %s.", s.Notice, s.Shard, accepted))
 	}
-	search := campaign.Example{Seed: r.Seed, Again: searchCommand(f.c, r)}
+
+	// Each finding has an example, with the command that repeats it.
+	search := campaign.Example{Seed: r.Seed, Again: searchCommand(f.cmd, r)}
 	if report != "" {
 		search.Report = filepath.Base(report)
 	}
@@ -61,11 +72,11 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report, accepted string) {
 	for _, v := range r.Violations {
 		e := search
 		if v.File != "" {
-			e.Again, e.Sequence = f.o.replayCommand("", f.replayFlags(r, v)...), filepath.Base(v.File)
+			e.Again, e.Sequence = f.opts.replayCommand("", f.replayFlags(r, v)...), filepath.Base(v.File)
 		}
 
 		sentence := v.Wording()
-		if v.Field != nil { // rows of one cause have the same
+		if v.Field != nil { // field differences with the same cause have the same sentence, so name the field
 			sentence = wording.Format("%s (%s)", sentence, wording.Verbatim(v.Field.Name+": "+v.Differences()))
 		}
 		if v.Confirmed {
@@ -74,13 +85,14 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report, accepted string) {
 	}
 }
 
-// isWholeSearch reports whether r has all findings: it is no replay, no shard among others, and has not ended early.
+// isWholeSearch reports whether r has all findings that the search could make. It does not after a replay, in one of
+// several shards, or if the search has ended early.
 func (f *fuzzOutput) isWholeSearch(r *runner.Result) bool {
 	endedEarly := r.Interrupted || len(r.Consequences()) > 0 && !f.cfg.KeepGoing
-	return len(f.o.replays) == 0 && f.o.shard.Count <= 1 && !endedEarly
+	return len(f.opts.replays) == 0 && f.opts.shard.Count <= 1 && !endedEarly
 }
 
-// ViolationName is the same for all sequences that break the same rule.
+// ViolationName returns a name for v that is the same for all sequences that break the same rule.
 func ViolationName(v *runner.Failure) wording.Text {
 	if v.Field != nil {
 		return wording.Format("%s of %s (field)", wording.Verbatim(v.Field.Name), wording.Verbatim(v.Canister))

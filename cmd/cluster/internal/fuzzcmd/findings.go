@@ -18,26 +18,29 @@ import (
 )
 
 const (
-	// lineWidth is the number of characters from which a line is too long.
+	// lineWidth is the most characters of a line that this package wraps or clips.
 	lineWidth = 100
-	// alignedName is the length up to which the name of a field widens its column.
-	alignedName = 32
-	// findingLines limits a finding about a raft.FSM, and inlineDirectives the directives among those lines.
-	findingLines     = 25
-	inlineDirectives = 6
+	// maxAlignedName is the length up to which the name of a field widens its column in a table.
+	maxAlignedName = 32
+	// maxFindingLines limits the lines of one finding about a raft.FSM.
+	maxFindingLines = 25
+	// maxInlineDirectives limits the //lockstep:accept directives among those lines. More are listed after the finding.
+	maxInlineDirectives = 6
 )
 
-// findingPrinter formats the violations and warnings of r for out.
+// findingPrinter formats the findings of a result, its violations and warnings, as text for the user.
 type findingPrinter struct {
+	// out is where the text will go. It is only asked whether it is a terminal, and how wide.
 	out io.Writer
 	r   *runner.Result
-	// hasReport is set if a report has what the text leaves out.
+	// hasReport is set if report.html was written, so that the text may leave details to it.
 	hasReport bool
 }
 
-// warnings returns all differences of upgrades, since only the user can judge them. Without a violation, it adds the
-// first of the other warnings in full. It counts the rest, and shows their headlines beside a violation or for a
-// raft.FSM.
+// warnings returns the text of the warnings.
+//
+// Every upgrade difference is shown, since only the user can judge it. Without a violation, the first shownWarnings
+// other warnings are shown too. The rest are counted, and get a headline each if there is a violation or a raft.FSM.
 func (p findingPrinter) warnings() (text string) {
 	differences, others := splitDifferences(p.r)
 	for _, w := range differences {
@@ -74,6 +77,7 @@ func (p findingPrinter) headline(warning *runner.Failure) string {
 	return "warning: " + p.r.Terms.Render(warning.Brief()) + "\n"
 }
 
+// warning returns a warning's headline, followed by its story or its example.
 func (p findingPrinter) warning(w *runner.Failure) string {
 	text := p.headline(w)
 	if w.Story == nil {
@@ -94,10 +98,11 @@ func (p findingPrinter) warning(w *runner.Failure) string {
 	return text
 }
 
-// abridged returns the text of f. For a raft.FSM, that has at most findingLines, unless the rest would be lost.
+// abridged returns format(&f). For a raft.FSM, it shortens the story until the text fits into maxFindingLines, but only
+// if the report has the omitted lines.
 func (p findingPrinter) abridged(f runner.Failure, format func(*runner.Failure) string) string {
 	fits := func(text string) bool {
-		return strings.Count(cli.Fit(p.out, strings.TrimPrefix(text, "\n")), "\n") <= findingLines
+		return strings.Count(cli.Fit(p.out, strings.TrimPrefix(text, "\n")), "\n") <= maxFindingLines
 	}
 	canAbridge := p.hasReport && f.Story != nil && p.r.IsMachine(f.Canister)
 	if whole := format(&f); !canAbridge || fits(whole) {
@@ -112,14 +117,16 @@ func (p findingPrinter) abridged(f runner.Failure, format func(*runner.Failure) 
 	return with(f.Story.Abridged(func(s *story.Story) bool { return fits(with(s)) }))
 }
 
-// violations returns those with a consequence, and then each machine's table and block of directives.
+// violations returns the text of the violations: first those with a consequence, and then each machine's table of field
+// differences, with the directives that accept them.
 func (p findingPrinter) violations() string {
 	var b strings.Builder
 	for _, v := range p.r.Consequences() {
 		b.WriteString(p.abridged(*v, p.violation))
 
-		// In a table's block, they would be pasted with the harmless lines.
-		if len(v.Accept) > inlineDirectives {
+		// These directives get their own block. In the block of a table, the user would paste them along with the
+		// directives for harmless fields.
+		if len(v.Accept) > maxInlineDirectives {
 			b.WriteString("\nOnly if that violation is no defect:\n" + indented("  ", v.Accept))
 		}
 	}
@@ -133,10 +140,10 @@ func (p findingPrinter) violations() string {
 	return b.String()
 }
 
-// violation is ViolationText without a long list of directives.
+// violation is like ViolationText, but replaces a long list of directives by their number.
 func (p findingPrinter) violation(v *runner.Failure) string {
 	short := *v
-	if len(v.Accept) > inlineDirectives {
+	if len(v.Accept) > maxInlineDirectives {
 		short.Accept = []string{fmt.Sprintf("(its %d directives follow)", len(v.Accept))}
 	}
 	return ViolationText(p.out, p.r, &short)
@@ -150,6 +157,7 @@ func indented(indent string, lines []string) string {
 	return b.String()
 }
 
+// ViolationText returns the full text of a violation: its headline, its steps, notes, and the command that replays it.
 func ViolationText(out io.Writer, r *runner.Result, v *runner.Failure) string {
 	var b strings.Builder
 	if v.Confirmed {
@@ -180,8 +188,9 @@ func ViolationText(out io.Writer, r *runner.Result, v *runner.Failure) string {
 	return b.String()
 }
 
-// causes returns the verdict lines of a table, which scripts match. Unless another violation has a story, the first
-// row gets its own. A terminal shows only that.
+// causes returns a VIOLATION line for each distinct cause in a table of field differences. Scripts match those lines,
+// so they are left out only on a terminal. The first cause is shown with its story, on a terminal too, unless a
+// violation with a consequence already has one.
 func (p findingPrinter) causes(t *runner.Table) string {
 	var b strings.Builder
 	for i, v := range t.Causes() {
@@ -197,7 +206,7 @@ func (p findingPrinter) causes(t *runner.Table) string {
 	return b.String()
 }
 
-// tableText returns all rows, and the command that replays the first.
+// tableText returns a table of field differences, with a numbered row for each, and the command that replays the first.
 func tableText(t *runner.Table) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "\nThese fields of %s differ, with no consequence found.\n", t.Machine)
@@ -206,7 +215,7 @@ func tableText(t *runner.Table) string {
 	numberWidth := len(strconv.Itoa(len(t.Rows)))
 	nameWidth := 0
 	for _, v := range t.Rows {
-		if n := utf8.RuneCountInString(v.Field.Name); n <= alignedName {
+		if n := utf8.RuneCountInString(v.Field.Name); n <= maxAlignedName {
 			nameWidth = max(nameWidth, n)
 		}
 	}
@@ -214,7 +223,8 @@ func tableText(t *runner.Table) string {
 	first := t.Rows[0]
 	shownReaders := map[string]bool{}
 	for i, v := range t.Rows {
-		// All fields inside one library's value have the readers of its holder.
+		// All fields inside a library's value have the readers of the user's field that holds the value. Show them
+		// once.
 		holder, _, _ := strings.Cut(v.Field.Name, "/")
 		if shownReaders[holder] {
 			v.Field.Readers = nil // the row is a copy
@@ -244,7 +254,8 @@ func tableText(t *runner.Table) string {
 	return b.String()
 }
 
-// fileLabel returns the end of a row's first line, which names its file unless that is the first row's.
+// fileLabel returns the suffix of a row that names the row's saved file. It returns "" if that is first, the file of
+// the first row.
 func fileLabel(file, first string) string {
 	switch {
 	case file == "" || file == first:
@@ -255,7 +266,8 @@ func fileLabel(file, first string) string {
 	return "  [" + file + "]"
 }
 
-// rowLines returns a row. Its first line lies between head and tail, and has the example if that fits.
+// rowLines returns the lines of the row for the field difference v. The first line begins with head and ends with tail.
+// It includes the example values if they fit, which otherwise get the second line.
 func rowLines(v *runner.Failure, head, tail string) []string {
 	head += "  " + v.Differences()
 	lines := []string{head + ": " + v.Field.Example() + tail}

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// gateFailure returns a row, or a violation with a consequence if there are no shapes.
+// gateFailure returns a field difference, or a violation with a consequence if there are no shapes.
 func gateFailure(name string, check accept.Check, shapes accept.Shapes) *runner.Failure {
 	f := &runner.Failure{Canister: "gate", Subject: "gate", Reason: "differs in " + string(check), Steps: 1,
 		Confirmed: true, Findings: []accept.Finding{{Check: check, Subject: name, Shapes: shapes}}}
@@ -102,7 +102,7 @@ func TestEachRowOfAReplayedFileIsACase(t *testing.T) {
 	}
 	r := gateResult(in("1.txt", "Gate.a"), in("1.txt", "Gate.b"), in("2.txt", "Gate.a"))
 
-	f := &fuzzOutput{c: NewFuzzCommand(), o: &fuzzOptions{replays: []string{"."}}}
+	f := &fuzzOutput{cmd: NewFuzzCommand(), opts: &fuzzOptions{replays: []string{"."}}}
 	names := map[string]bool{}
 	for _, c := range f.junitCases(r) {
 		names[c.Name] = true
@@ -128,8 +128,8 @@ func TestALongFindingIsAbridgedOnlyWithAReport(t *testing.T) {
 	} {
 		text := fuzzText(io.Discard, r, "r.html")
 		finding, rest, _ := strings.Cut(strings.TrimSpace(text), "\n\n")
-		if strings.Count(finding, "\n")+1 != findingLines {
-			t.Errorf("%s: want %d lines:\n%s", name, findingLines, finding)
+		if strings.Count(finding, "\n")+1 != maxFindingLines {
+			t.Errorf("%s: want %d lines:\n%s", name, maxFindingLines, finding)
 		}
 		if r.Verdict == verdict.Violation && strings.Count(rest, "//lockstep:accept Restore: table") != n {
 			t.Errorf("%s: want each directive once:\n%s", name, rest)

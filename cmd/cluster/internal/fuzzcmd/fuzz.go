@@ -27,15 +27,22 @@ import (
 	"github.com/lockstep-raft/lockstep/node/outcall"
 )
 
-// fuzzOptions are the flags of cluster fuzz.
+// fuzzOptions holds the flags of cluster fuzz, and what the command has opened from them. A field without a comment is
+// the flag of the same name.
 type fuzzOptions struct {
-	modules []workload.Module // of the application, once it is open
-	olds    application.OldVersions
+	// modules are the application's modules, once it is open.
+	modules []workload.Module
+	// oldVersions are the opened values of --upgrade-from.
+	oldVersions application.OldVersions
 
-	own                  application.Spec
-	outcalls             cli.Outcalls
-	notes                []string // remarks about --data
-	off, failOn, without []string
+	// spec has the flags that describe the application, such as --module and --data.
+	spec     application.Spec
+	outcalls cli.Outcalls
+	// notes are the warnings from opening the application, such as remarks about --data.
+	notes []string
+	// disabledFaults has the words of --no.
+	disabledFaults       []string
+	failOn, without      []string
 	show                 []string
 	selfCalls, keepGoing bool
 	race                 bool
@@ -66,10 +73,10 @@ func NewFuzzCommand() *cobra.Command {
 		Args: testcmd.CommandArguments,
 		RunE: func(c *cobra.Command, _ []string) error { return o.run(c) },
 	}
-	addFuzzApplicationFlags(c, &o.own)
+	addFuzzApplicationFlags(c, &o.spec)
 	o.outcalls.RegisterFile(c)
 	f := c.Flags()
-	f.StringSliceVar(&o.off, "no", nil,
+	f.StringSliceVar(&o.disabledFaults, "no", nil,
 		"do not inject these `faults` (see docs/reference/fuzzing.md): "+
 			"all, or some of "+sequence.Set[sequence.Fault](sequence.Faults).String()+". With lockstepFSM(t), only "+
 			"all or crashes: both leave out kills and failing writes")
@@ -135,11 +142,13 @@ func addFuzzApplicationFlags(c *cobra.Command, s *application.Spec) {
 		"its starting point (format: docs/reference/workloads.md)")
 }
 
-// replayCommand returns the command that replays a saved sequence, with further flags.
+// replayCommand returns the command that replays the saved sequence in file, with further flags. If file is "", the
+// command lacks --replay.
 func (o *fuzzOptions) replayCommand(file string, flags ...string) string {
-	own := o.own
-	own.Calls, own.Queries, own.Workload = nil, nil, ""
-	args := slices.Concat(own.Args(), o.outcalls.Args(), flags)
+	// A saved sequence has its own calls.
+	spec := o.spec
+	spec.Calls, spec.Queries, spec.Workload = nil, nil, ""
+	args := slices.Concat(spec.Args(), o.outcalls.Args(), flags)
 	if file != "" {
 		args = append(args, "--replay", file)
 	}
@@ -150,14 +159,23 @@ func (o *fuzzOptions) replayCommand(file string, flags ...string) string {
 type Config struct {
 	runner.Config
 	fuzz.Options
-	// failOnUpgrade is fsmcmd.Upgrade.FailOn.
-	failOnUpgrade                 sequence.Set[sequence.Problem]
-	failOnDiskErrors, failOnRaces bool
-	noCrashes, race               bool
+
+	// The remaining fields are only for the native judge.
+
+	// failOnUpgrade has the words of --fail-on that concern an upgrade (see fsmcmd.Upgrade.FailOn).
+	failOnUpgrade sequence.Set[sequence.Problem]
+	// failOnDiskErrors is set by --fail-on disk-errors.
+	failOnDiskErrors bool
+	// failOnRaces is set by --fail-on races.
+	failOnRaces bool
+	// noCrashes is set if --no leaves out kills and failing writes.
+	noCrashes bool
+	// race is set by --race, and by --fail-on races.
+	race bool
 }
 
-// config validates the flags that control the search and converts them to a Config. runIn
-// adds the application later.
+// config validates the flags that control the search, and converts them to a Config. runApplication adds the
+// application later.
 func (o *fuzzOptions) config(c *cobra.Command) (cfg Config, err error) {
 	changed := c.Flags().Changed
 	searchFlags := []string{"keep-going", "seed", "shard", "steps", "duration", "jobs", "corpus", "without"}
@@ -169,9 +187,10 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg Config, err error) {
 	if err := o.checkCommand(c.Flags().Args()); err != nil {
 		return cfg, err
 	}
+
 	cfg.SelfCalls = o.selfCalls
 	cfg.Options = fuzz.Options{Seed: o.seed, Steps: o.steps, Duration: o.duration, Jobs: o.jobs,
-		KeepGoing: o.keepGoing, Corpus: o.corpus, BriefTwins: true, Packages: o.own.TestedPackages()}
+		KeepGoing: o.keepGoing, Corpus: o.corpus, BriefTwins: true, Packages: o.spec.TestedPackages()}
 	switch {
 	case o.duration < 0:
 		return cfg, fmt.Errorf("invalid --duration %v: want 0 or more", o.duration)
@@ -185,7 +204,9 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg Config, err error) {
 	if err := testcmd.CheckShowState(o.show); err != nil {
 		return cfg, err
 	}
-	cfg.Private = testcmd.PrivateNote(o.own.Data, o.show)
+	cfg.Private = testcmd.PrivateNote(o.spec.Data, o.show)
+
+	// Fill in the defaults that depend on the host or on other flags.
 	if !changed("seed") {
 		cfg.Seed = 1 + rand.Uint64N(1_000_000)
 	}
@@ -199,12 +220,15 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg Config, err error) {
 	if changed("steps") && !changed("duration") {
 		cfg.Duration = 0
 	}
+
+	// Crashes are a fault of the native judge only, so they get a field of their own.
 	faults := append(slices.Clip(sequence.Faults), sequence.FaultCrashes)
-	if cfg.Off, err = sequence.ParseSet(o.off, faults); err != nil {
+	if cfg.Off, err = sequence.ParseSet(o.disabledFaults, faults); err != nil {
 		return cfg, fmt.Errorf("--no: %w", err)
 	}
 	cfg.noCrashes = cfg.Off.Has(sequence.FaultCrashes)
 	cfg.Off = slices.DeleteFunc(cfg.Off, func(f sequence.Fault) bool { return f == sequence.FaultCrashes })
+
 	if err := o.parseFailOn(&cfg); err != nil {
 		return cfg, err
 	}
@@ -215,16 +239,18 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg Config, err error) {
 	return cfg, nil
 }
 
+// run validates the flags, and runs the search or replay, either of modules or of a native machine. It records the
+// result for --junit and --shard.
 func (o *fuzzOptions) run(c *cobra.Command) error {
 	cfg, err := o.config(c)
-	if err == nil && len(o.own.Modules) == 0 && o.own.Data == "" {
+	if err == nil && len(o.spec.Modules) == 0 && o.spec.Data == "" {
 		err = errors.New("there is nothing to test: give --module with a Go package or a module, or --data")
 	}
 	if err != nil {
 		return cli.UsageError(c, err)
 	}
 
-	machine, err := fsmcmd.Select(c, o.own.Modules, o.failOn)
+	machine, err := fsmcmd.Select(c, o.spec.Modules, o.failOn)
 	if err != nil {
 		return err
 	}
@@ -234,33 +260,34 @@ func (o *fuzzOptions) run(c *cobra.Command) error {
 
 	search := func() error {
 		err := o.openOldVersions(c, cfg, machine)
-		defer o.olds.Close()
+		defer o.oldVersions.Close()
 		if err != nil {
 			return err
 		}
 
 		if machine != nil {
-			return o.runMachine(c, cfg, *machine)
+			return o.runNativeMachine(c, cfg, *machine)
 		}
-		if o.own.Data == "" {
-			return o.runIn(c, cfg, "")
+		if o.spec.Data == "" {
+			return o.runApplication(c, cfg, "")
 		}
-		return cli.WithScratch(c, func(dir string) error { return o.runIn(c, cfg, dir) })
+		return cli.WithScratch(c, func(dir string) error { return o.runApplication(c, cfg, dir) })
 	}
-	return o.junit.Record(c, &o.own, func() error {
+	return o.junit.Record(c, &o.spec, func() error {
 		return o.shard.Record(o.out, campaign.Identity{Command: testcmd.CampaignCommand(c)}, search)
 	})
 }
 
-// searchCommand returns the command that repeats a search. It does not record again.
+// searchCommand returns the command that repeats a search. It leaves out the command after "--", so it does not record
+// again.
 func searchCommand(c *cobra.Command, r *runner.Result) string {
 	flags := testcmd.GivenFlags(c, "seed", "shard", "jobs")
 	return fmt.Sprintf("%s%s --seed %d --jobs %d", c.CommandPath(), flags, r.Seed, r.Jobs)
 }
 
-// runIn loads the application, then searches or replays, and prints the result. scratch is a temporary directory for
-// the copy of --data.
-func (o *fuzzOptions) runIn(c *cobra.Command, cfg Config, scratch string) error {
+// runApplication loads the application, searches or replays its modules, adds the native run of each raft.FSM, and
+// prints the result. scratch is a temporary directory for the copy of --data.
+func (o *fuzzOptions) runApplication(c *cobra.Command, cfg Config, scratch string) error {
 	if err := o.outcalls.Open(c); err != nil {
 		return err
 	}
@@ -268,15 +295,19 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg Config, scratch string) error 
 	if answers, err := outcall.ParseAnswers(o.outcalls.Answers); err == nil {
 		cfg.Outcalls = answers.Alternatives
 	}
+
 	cli.SetStep(c, "reading the application")
+
+	// Recording a command, testing snapshots and replaying a log all need the package's raft.FSM as the program.
 	selectsFSM := func(path string) bool { return sequence.FailsOnSnapshots(path) || sequence.HasLog(path) }
 	inFile := slices.ContainsFunc(o.replays, selectsFSM) || selectsFSM(o.corpus)
 	if records := c.Flags().NArg() > 0; records || inFile || cfg.FailOn.Has(sequence.ProblemSnapshots) {
-		o.own.SelectFSM(c.Context(), cli.SlowSteps(c))
+		o.spec.SelectFSM(c.Context(), cli.SlowSteps(c))
 	}
-	app := cli.NewApp(c, o.own)
+
+	app := cli.NewApp(c, o.spec)
 	defer app.Close()
-	app.Olds = o.olds
+	app.Olds = o.oldVersions
 	app.Warn = func(note string) { o.notes = append(o.notes, note) }
 	app.ReplaysJSON = slices.ContainsFunc(o.replays, sequence.HasJSONCall) || sequence.HasJSONCall(o.corpus)
 	o.shard.Watch(app)
@@ -284,6 +315,8 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg Config, scratch string) error 
 		return err
 	}
 	o.modules = app.Modules
+
+	// The shards of a campaign must all test the same program, with the same outcalls and old modules.
 	inputs := [][]byte{o.outcalls.Answers}
 	for _, k := range cfg.Canisters {
 		if k.Old != nil {
@@ -291,6 +324,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg Config, scratch string) error 
 		}
 	}
 	o.shard.IdentifyProgram(app, inputs...)
+
 	target, err := runner.NewTarget(cfg.Config)
 	if err != nil {
 		return err
@@ -300,9 +334,10 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg Config, scratch string) error 
 		return err
 	}
 
+	// Check the remaining flags and files before anything slow begins.
 	out := newFuzzOutput(c, o, &cfg)
 	nativeRun := out.newNativeRun(target)
-	if err := nativeRun.SetUpgrades(o.olds, cfg.failOnUpgrade); err != nil {
+	if err := nativeRun.SetUpgrades(o.oldVersions, cfg.failOnUpgrade); err != nil {
 		return cli.UsageError(c, err)
 	}
 	sequences, err := o.readReplays(target, nativeRun)
@@ -315,6 +350,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg Config, scratch string) error 
 	if err := out.begin(); err != nil {
 		return err
 	}
+
 	if err := o.recordCommand(c, target); err != nil {
 		return err
 	}
@@ -323,7 +359,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg Config, scratch string) error 
 		defer debug.SetGCPercent(debug.SetGCPercent(400))
 	}
 
-	// A replay of logs alone has no result of the modules.
+	// If --replay has only logs of the native judge, no module runs, and result stays nil.
 	var result *runner.Result
 	if len(sequences) > 0 || len(o.replays) == 0 {
 		if result, err = out.runModules(app, nativeRun, sequences); err != nil {
@@ -336,38 +372,39 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg Config, scratch string) error 
 		return err
 	}
 
-	// An old version without a module is known only by its native build.
+	// An old version without a module is identified by the source hash from its native build.
 	if ids := nativeRun.UnbuiltIDs(); ids != nil {
 		o.shard.IdentifyProgram(app, append(inputs, ids...)...)
 	}
 	result.Notes = append(result.Notes, out.notes...)
 	result.KeptGoing = out.cfg.KeepGoing
-	return out.end(result)
+	return out.finish(result)
 }
 
 // runModules replays the sequences, or searches if there are none. It gives the search's logs to the native run.
 func (f *fuzzOutput) runModules(app *application.App, nativeRun *fsmcmd.NativeRun,
 	sequences []*sequence.Sequence) (result *runner.Result, err error) {
-	ctx, forget := cli.CancelledBySignal(f.c, "ending the search")
+	ctx, forget := cli.CancelledBySignal(f.cmd, "ending the search")
 	defer forget()
 
 	if len(sequences) > 0 {
-		if err := f.fitToReplays(nativeRun, sequences); err != nil {
+		if err := f.dropUnusedOldModules(nativeRun, sequences); err != nil {
 			return nil, err
 		}
-		f.phase("compiling and replaying")
+		f.beginPhase("compiling and replaying")
 		result, err = twin.Replay(ctx, nativeRun.Target, sequences)
 		if err == nil {
 			err = twin.TryOrders(ctx, nativeRun.Target, sequences, result)
 		}
 	} else {
 		phase := func(name string) {
-			f.phase(name)
-			app.SaveCompiled() // now, since the search may be killed
+			f.beginPhase(name)
+			app.SaveCompiled() // cache the compiled code now, since the search may be killed
 		}
 		options := f.cfg.Options
 		options.JudgedElsewhere = nativeRun.TakeCorpus(options.Corpus)
-		listener := fuzz.Listener{Phase: phase, Progress: f.progress, Found: f.found, Logs: nativeRun.SetLogs}
+		listener := fuzz.Listener{Phase: phase, Progress: f.showSearchProgress, Found: f.printFound,
+			Logs: nativeRun.SetLogs}
 		result, err = f.searchModules(ctx, nativeRun, options, listener)
 	}
 	f.phases.End()
@@ -383,7 +420,8 @@ func (f *fuzzOutput) runModules(app *application.App, nativeRun *fsmcmd.NativeRu
 	return result, nil
 }
 
-// readReplays returns the sequences among the files of --replay, and gives the logs to the native run.
+// readReplays reads the files of --replay. It returns the modules' sequences, and gives the native judge's logs to
+// nativeRun.
 func (o *fuzzOptions) readReplays(t *runner.Target, nativeRun *fsmcmd.NativeRun) (sequences []*sequence.Sequence,
 	err error) {
 	for _, path := range o.replays {

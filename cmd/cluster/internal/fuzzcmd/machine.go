@@ -16,33 +16,38 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 )
 
-// runMachine is like runIn for a raft.FSM that runs natively.
-func (o *fuzzOptions) runMachine(c *cobra.Command, cfg Config, machine fsmcmd.Machine) error {
+// This file has the parts of cluster fuzz that concern the native judge of a raft.FSM: it translates the flags for
+// package fsmcmd, and shows the judge's progress.
+
+// runNativeMachine searches or replays a machine whose tests declare lockstepFSM, and prints the result. It takes the
+// place of runApplication, and builds no module.
+func (o *fuzzOptions) runNativeMachine(c *cobra.Command, cfg Config, machine fsmcmd.Machine) error {
 	changed := c.Flags().Changed
 	out := o.machineOutput(c, cfg)
 	if err := out.begin(); err != nil {
 		return err
 	}
 
-	s := &fsmcmd.Search{Machine: machine, Corpus: o.corpus, Replays: o.replays, NoUnitTests: o.own.NoUnitTests,
-		Again: c.CommandPath() + testcmd.GivenFlags(c)}
+	s := &fsmcmd.Search{Machine: machine, Corpus: o.corpus, Replays: o.replays, NoUnitTests: o.spec.NoUnitTests,
+		SearchCommand: c.CommandPath() + testcmd.GivenFlags(c)}
 	s.Options = cfg.judgeOptions()
 	s.Options.FinishRecorded = !changed("duration") && !changed("steps")
 	s.Options.NeedAllKinds = cfg.FailOn.Has(sequence.ProblemNeverSucceeded)
 	s.Listener = out.machineListener()
 	s.Built = func(id string) { o.shard.IdentifyMachine(machine.Name, id) }
-	if out.saves() {
+	if out.writesFiles() {
 		s.Out = o.out
 	}
-	if old := o.olds[machine.Name]; old != nil {
+	if old := o.oldVersions[machine.Name]; old != nil {
 		s.Upgrade = &fsmcmd.Upgrade{From: old, FailOn: cfg.failOnUpgrade}
 	}
 	if c.Flags().NArg() > 0 {
 		s.Command = new(commandToRecord(c))
 	}
+
 	if o.corpus != "" {
 		err := os.MkdirAll(o.corpus, 0o777)
-		if s.Command != nil { // a recording may take long
+		if s.Command != nil { // fail now, and not after a long recording
 			err = errors.Join(err, checkWritable(o.corpus))
 		}
 		if err != nil {
@@ -55,17 +60,18 @@ func (o *fuzzOptions) runMachine(c *cobra.Command, cfg Config, machine fsmcmd.Ma
 	if err != nil {
 		return err
 	}
-	return out.end(result)
+	return out.finish(result)
 }
 
-// judgeOptions returns the options of any native judge.
+// judgeOptions returns the options of the native judge, for a machine with lockstepFSM and for a native run alike.
 func (cfg *Config) judgeOptions() fsmcheck.Options {
 	return fsmcheck.Options{Seed: cfg.Seed, Steps: cfg.Steps, Duration: cfg.Duration, Jobs: cfg.Jobs,
 		KeepGoing: cfg.KeepGoing, FailOnPanics: cfg.FailOn.Has(sequence.ProblemTrap), NoCrashes: cfg.noCrashes,
 		FailOnDiskErrors: cfg.failOnDiskErrors, Race: cfg.race, FailOnRaces: cfg.failOnRaces}
 }
 
-// checkCrashFlags returns an error if --no or --fail-on disk-errors can have no effect. machine may be nil.
+// checkCrashFlags returns an error if --no or --fail-on disk-errors can have no effect. machine is nil unless the
+// module's tests declare lockstepFSM.
 func (o *fuzzOptions) checkCrashFlags(cfg Config, machine *fsmcmd.Machine) error {
 	const needsDisk = " is for a raft.FSM on disk, whose tests declare lockstepFSM(t) (see docs/raft-fsm.md)"
 	switch {
@@ -75,15 +81,16 @@ func (o *fuzzOptions) checkCrashFlags(cfg Config, machine *fsmcmd.Machine) error
 		return nil
 	case cfg.failOnDiskErrors:
 		return errors.New("--fail-on disk-errors" + needsDisk)
-	case len(o.replays) > 0 && len(o.off) > 0:
+	case len(o.replays) > 0 && len(o.disabledFaults) > 0:
 		return errors.New("--no is for a search, not for --replay")
-	case cfg.noCrashes && len(cfg.Off) < len(sequence.Faults):
+	case cfg.noCrashes && len(cfg.Off) < len(sequence.Faults): // "--no all" is allowed
 		return errors.New("--no crashes" + needsDisk)
 	}
 	return nil
 }
 
-// replayFlags returns the flags for crashes and races that apply to the replay of v.
+// replayFlags returns the flags for crashes, disk errors and races that the replay of v must repeat. Only a log of the
+// native judge needs any.
 func (f *fuzzOutput) replayFlags(r *runner.Result, v *runner.Failure) (flags []string) {
 	if !bytes.HasPrefix(v.Text, []byte(sequence.LogFormatName)) {
 		return nil
@@ -99,7 +106,7 @@ func (f *fuzzOutput) replayFlags(r *runner.Result, v *runner.Failure) (flags []s
 	if f.cfg.failOnDiskErrors {
 		flags = append(flags, "--fail-on", string(fsmcmd.ProblemDiskErrors))
 	}
-	if f.o.race {
+	if f.opts.race {
 		flags = append(flags, "--race")
 	}
 	if f.cfg.failOnRaces {
@@ -108,24 +115,24 @@ func (f *fuzzOutput) replayFlags(r *runner.Result, v *runner.Failure) (flags []s
 	return flags
 }
 
-// machineListener returns the functions that show the progress of a native judge. It leaves out Built.
+// machineListener returns the callbacks that show the progress of the native judge. Its Built is nil.
 func (f *fuzzOutput) machineListener() fsmcmd.Listener {
 	return fsmcmd.Listener{
 		Phase: func(name string) {
-			f.shown = 0 // each phase counts its own seconds
-			f.phase(name)
+			f.lastProgress = 0 // each phase counts its own seconds
+			f.beginPhase(name)
 		},
 		Progress: f.showProgress,
-		Found:    f.found,
+		Found:    f.printFound,
 	}
 }
 
-// newNativeRun returns the native judge of the raft.FSMs among the modules.
+// newNativeRun returns the native run for the raft.FSMs among the modules of t.
 func (f *fuzzOutput) newNativeRun(t *runner.Target) *fsmcmd.NativeRun {
-	s := &fsmcmd.NativeRun{Target: t, Listener: f.machineListener(), Dirs: application.PackageDirs(f.o.own.Modules),
-		NoUnitTests: f.o.own.NoUnitTests, Options: f.cfg.judgeOptions()}
-	if f.saves() {
-		s.Out = f.o.out
+	s := &fsmcmd.NativeRun{Target: t, Listener: f.machineListener(), Dirs: application.PackageDirs(f.opts.spec.Modules),
+		NoUnitTests: f.opts.spec.NoUnitTests, Options: f.cfg.judgeOptions()}
+	if f.writesFiles() {
+		s.Out = f.opts.out
 	}
 	return s
 }

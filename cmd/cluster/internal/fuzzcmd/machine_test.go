@@ -83,16 +83,16 @@ func endMachine(t *testing.T, r fsmcheck.Result, asJSON bool) (text string, code
 	c.SetOut(&printed)
 
 	o := &fuzzOptions{out: "out", json: asJSON, shard: testcmd.ShardFlag{Text: "1/1", Shard: campaign.Whole}}
-	o.own.Modules = []string{"./kv"}
+	o.spec.Modules = []string{"./kv"}
 	o.junit.Register(c)
 	if err := c.Flags().Set("junit", "junit.xml"); err != nil {
 		t.Fatal(err)
 	}
 
 	outcome := fsmcmd.Outcome{Name: "kv", Seed: 1, Jobs: 1, Result: r, LogNote: "See machine.log."}
-	err := o.junit.Record(c, &o.own, func() error {
+	err := o.junit.Record(c, &o.spec, func() error {
 		return o.shard.Record(o.out, campaign.Identity{Command: "fuzz"}, func() error {
-			return o.machineOutput(c, Config{}).end(outcome.Report())
+			return o.machineOutput(c, Config{}).finish(outcome.Report())
 		})
 	})
 	return printed.String(), testcmd.ExitOf(err).Code

@@ -32,17 +32,18 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
-// fuzzOutput prints the progress of cluster fuzz to standard error, and its result to standard output.
+// fuzzOutput prints the progress of cluster fuzz to standard error and its result to standard output, and saves its
+// files.
 type fuzzOutput struct {
-	c      *cobra.Command
-	o      *fuzzOptions
+	cmd    *cobra.Command
+	opts   *fuzzOptions
 	cfg    *Config
 	screen *cli.Screen
 	phases Phases
-	// shown is when the last progress line was printed, in seconds of the search. It is used only if standard error is
-	// not a terminal.
-	shown float64
-	// notes are for the result, and say which old modules were left out.
+	// lastProgress is when the last progress line was printed, in seconds since the start of the phase. It is used only
+	// if standard error is not a terminal.
+	lastProgress float64
+	// notes will be added to the result. They say which old modules were left out.
 	notes []string
 }
 
@@ -51,31 +52,35 @@ type fuzzOutput struct {
 const pipeProgressSeconds = 10
 
 func newFuzzOutput(c *cobra.Command, o *fuzzOptions, cfg *Config) *fuzzOutput {
-	buildNote := func() string { return application.HostBuildNote(c.Context(), o.own.Modules) }
-	return &fuzzOutput{c: c, o: o, cfg: cfg, screen: cli.NewScreen(c.ErrOrStderr()),
+	buildNote := func() string { return application.HostBuildNote(c.Context(), o.spec.Modules) }
+	return &fuzzOutput{cmd: c, opts: o, cfg: cfg, screen: cli.NewScreen(c.ErrOrStderr()),
 		phases: Phases{Slow: cli.SlowSteps(c), BuildNote: buildNote}}
 }
 
-// saves reports whether the command writes files. A replay does so only with --out.
-func (f *fuzzOutput) saves() bool { return len(f.o.replays) == 0 || f.c.Flags().Changed("out") }
+// writesFiles reports whether the command writes files. A replay does so only with --out.
+func (f *fuzzOutput) writesFiles() bool {
+	return len(f.opts.replays) == 0 || f.cmd.Flags().Changed("out")
+}
 
-// begin checks that the result can be saved, and lists the canisters.
+// begin checks that the result can be saved, and prints the warnings so far and a line for each canister.
 func (f *fuzzOutput) begin() error {
-	if f.saves() {
-		if err := checkWritable(f.o.out); err != nil {
+	if f.writesFiles() {
+		if err := checkWritable(f.opts.out); err != nil {
 			return fmt.Errorf("--out: %w", err)
 		}
 	}
-	cli.SetStep(f.c, "")
-	w := f.c.ErrOrStderr()
-	for _, note := range f.o.notes {
+
+	cli.SetStep(f.cmd, "")
+	w := f.cmd.ErrOrStderr()
+	for _, note := range f.opts.notes {
 		cli.Println(w, "warning:", note)
 	}
+
 	width := 0
 	for _, k := range f.cfg.Canisters {
 		width = max(width, len(k.Name))
 	}
-	terms := cli.Terms(f.c)
+	terms := cli.Terms(f.cmd)
 	for _, k := range f.cfg.Canisters {
 		if terms.IsGo(k.Name) {
 			fmt.Fprintln(w, testcmd.GoProgramLine(k.Name, k.Properties, terms))
@@ -92,6 +97,7 @@ func (f *fuzzOutput) begin() error {
 
 // checkWritable returns an error unless files can be made in dir, or dir can be made. It leaves nothing behind.
 func checkWritable(dir string) error {
+	// Find the innermost directory that exists.
 	for {
 		_, err := os.Stat(dir)
 		if !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
@@ -99,6 +105,7 @@ func checkWritable(dir string) error {
 		}
 		dir = filepath.Dir(dir)
 	}
+
 	probe, err := os.MkdirTemp(dir, ".fuzz")
 	if failed, ok := errors.AsType[*fs.PathError](err); ok {
 		return fmt.Errorf("cannot write in %s: %w", dir, failed.Err)
@@ -109,16 +116,18 @@ func checkWritable(dir string) error {
 	return os.Remove(probe)
 }
 
-func (f *fuzzOutput) phase(name string) {
+// beginPhase announces a phase of the search. It implements fuzz.Listener.Phase.
+func (f *fuzzOutput) beginPhase(name string) {
 	f.screen.Settle()
 	f.phases.Begin(name)
 	if name == fuzz.PhaseSearching {
-		fmt.Fprintf(f.c.ErrOrStderr(), "searching with seed %d and %s\n", f.cfg.Seed,
+		fmt.Fprintf(f.cmd.ErrOrStderr(), "searching with seed %d and %s\n", f.cfg.Seed,
 			display.Count(uint64(f.cfg.Jobs), "job"))
 	}
 }
 
-func (f *fuzzOutput) progress(p runner.Progress) {
+// showSearchProgress shows the progress of the modules' search. It implements fuzz.Listener.Progress.
+func (f *fuzzOutput) showSearchProgress(p runner.Progress) {
 	line := fmt.Sprintf("%3.0f s  %s  %s a second  %s  %d in the corpus",
 		p.Seconds, display.Count(p.Steps, "step"),
 		display.Count(uint64(float64(p.Steps)/max(p.Seconds, 0.001)), ""),
@@ -129,35 +138,37 @@ func (f *fuzzOutput) progress(p runner.Progress) {
 	f.showProgress(p.Seconds, line)
 }
 
-// showProgress prints the line for a phase that has run for so many seconds, unless it is too early for a pipe.
+// showProgress shows a line of progress for a phase that has run for the given seconds. Without a terminal, it drops
+// most lines (see pipeProgressSeconds).
 func (f *fuzzOutput) showProgress(seconds float64, line string) {
-	if !f.screen.Terminal && seconds < f.shown+max(f.shown, pipeProgressSeconds) {
+	if !f.screen.Terminal && seconds < f.lastProgress+max(f.lastProgress, pipeProgressSeconds) {
 		return
 	}
-	f.shown = seconds
+	f.lastProgress = seconds
 	f.screen.Show([]string{line})
 }
 
-func (f *fuzzOutput) found(v *runner.Failure) {
+// printFound announces a violation as soon as it is found, before it is shrunk.
+func (f *fuzzOutput) printFound(v *runner.Failure) {
 	f.screen.Settle()
-	text := cli.Terms(f.c).Render(v.Wording())
+	text := cli.Terms(f.cmd).Render(v.Wording())
 	if v.Field != nil {
 		text = display.OneLine(v.Field.Name) + " differs in memory"
 	}
-	cli.Printf(f.c.ErrOrStderr(), "found after %.1f s: %s\n", v.FoundAfter, text)
+	cli.Printf(f.cmd.ErrOrStderr(), "found after %.1f s: %s\n", v.FoundAfter, text)
 }
 
 // addNativeTests writes a native test for each violation of a Go package, if the command writes files. A raft.FSM
 // gets none, since its adapter exists only in the module.
 func (f *fuzzOutput) addNativeTests(ctx context.Context, r *runner.Result) {
-	if !f.saves() {
+	if !f.writesFiles() {
 		return
 	}
 	f.keepPrivate(r)
-	tests := testcmd.NativeTests{Modules: f.o.own.Modules, Slow: cli.SlowSteps(f.c)}
+	tests := testcmd.NativeTests{Modules: f.opts.spec.Modules, Slow: cli.SlowSteps(f.cmd)}
 	for _, v := range r.Violations {
-		if !testcmd.IsFSM(f.o.modules, v.Canister) {
-			tests.Add(ctx, v.Canister, &v.Account, f.o.out)
+		if !testcmd.IsFSM(f.opts.modules, v.Canister) {
+			tests.Add(ctx, v.Canister, &v.Account, f.opts.out)
 		}
 	}
 }
@@ -176,27 +187,28 @@ func StepLines(r *runner.Result, v *runner.Failure) []string {
 // serverNote says what no search of a raft.FSM covers. A pass would otherwise seem to vouch for the whole server.
 const serverNote = "note: only the raft.FSM's own methods ran, not your server's callers, callbacks or timers"
 
-// end saves and prints the result, and returns the exit code as an error. It prints even if saving fails.
-func (f *fuzzOutput) end(r *runner.Result) error {
+// finish completes, saves and prints the result, and returns the exit code as an error. It prints even if saving fails.
+func (f *fuzzOutput) finish(r *runner.Result) error {
 	r.Arrange()
 	r.RequireCorpus()
-	fsmcmd.AddReaders(f.c, r, application.PackageDirs(f.o.own.Modules))
-	cli.SetStep(f.c, "")
+	fsmcmd.AddReaders(f.cmd, r, application.PackageDirs(f.opts.spec.Modules))
+	cli.SetStep(f.cmd, "")
 	accepted := r.CountAccepted(f.isWholeSearch(r))
 	if r.HasMachine() && r.Verdict == verdict.Held && r.Replays == nil {
 		r.Notes = append(r.Notes, serverNote)
 	}
 
 	report, saveErr := f.save(r)
-	f.recordSearch(r, report, accepted)
+	f.addToShard(r, report, accepted)
 	for _, c := range f.junitCases(r) {
-		f.o.junit.Add(c)
+		f.opts.junit.Add(c)
 	}
+
 	var err error
-	if f.o.json {
-		err = cli.PrintJSON(f.c, r.JSON(report))
+	if f.opts.json {
+		err = cli.PrintJSON(f.cmd, r.JSON(report))
 	} else {
-		err = cli.Paint(f.c.OutOrStdout(), fuzzText(f.c.OutOrStdout(), r, report))
+		err = cli.Paint(f.cmd.OutOrStdout(), fuzzText(f.cmd.OutOrStdout(), r, report))
 	}
 	code := r.Verdict.ExitCode()
 	if err = errors.Join(err, saveErr); code == cli.ExitOK {
@@ -205,14 +217,16 @@ func (f *fuzzOutput) end(r *runner.Result) error {
 	return &cli.ExitError{Code: code, Err: err}
 }
 
-// junitCases returns a case for each violation. Without one, the search or the replay is the only case.
+// junitCases returns the JUnit test cases: one for each violation, and one for each other judged upgrade. Without a
+// violation, the whole search or replay is the only case.
 func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
 	whole := junit.Case{Name: "search", Status: r.Verdict,
 		Message: r.Terms.Render(r.Wording()), Took: time.Duration(r.Seconds * float64(time.Second)),
-		Again: searchCommand(f.c, r)}
-	if len(f.o.replays) > 0 {
-		whole.Name, whole.Again = "replay", testcmd.GivenCommand(f.c)
+		Again: searchCommand(f.cmd, r)}
+	if len(f.opts.replays) > 0 {
+		whole.Name, whole.Again = "replay", testcmd.GivenCommand(f.cmd)
 	}
+
 	for _, v := range r.Violations {
 		details := slices.Concat(StepLines(r, v), r.ClosingLines(v))
 		if v.Field != nil {
@@ -226,14 +240,15 @@ func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
 		}
 		if v.File == "" { // it could not be saved
 			c.Again = whole.Again
-		} else if len(f.o.replays) > 0 {
+		} else if len(f.opts.replays) > 0 {
 			c.Name = v.File
-			if v.Field != nil { // one file may show several
+			if v.Field != nil { // one file may show several field differences
 				c.Name += ": " + v.Field.Name
 			}
 		}
 		cases = append(cases, c)
 	}
+
 	if cases == nil {
 		return []junit.Case{whole}
 	}
@@ -244,21 +259,22 @@ func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
 // none. It also sets each violation's File and Again.
 func (f *fuzzOutput) save(r *runner.Result) (report string, err error) {
 	f.keepPrivate(r)
-	again := func(v *runner.Failure) { v.Again = f.o.replayCommand(v.File, f.replayFlags(r, v)...) }
+	again := func(v *runner.Failure) { v.Again = f.opts.replayCommand(v.File, f.replayFlags(r, v)...) }
 	for _, v := range r.Violations {
 		if v.File == "" && err == nil {
-			v.File, err = saveSequence(f.o.out, v)
+			v.File, err = saveSequence(f.opts.out, v)
 		}
 		again(v)
 	}
-	if !f.saves() || err != nil {
+	if !f.writesFiles() || err != nil {
 		return "", err
 	}
-	if err := os.MkdirAll(f.o.out, 0o777); err != nil {
+
+	if err := os.MkdirAll(f.opts.out, 0o777); err != nil {
 		return "", err
 	}
 	if profile := r.CoverProfile(); profile != nil {
-		if err := fsutil.WriteFile(filepath.Join(f.o.out, "cover.out"), profile, 0o666); err != nil {
+		if err := fsutil.WriteFile(filepath.Join(f.opts.out, "cover.out"), profile, 0o666); err != nil {
 			return "", err
 		}
 	}
@@ -267,21 +283,22 @@ func (f *fuzzOutput) save(r *runner.Result) (report string, err error) {
 	if err := writePage(&html, r); err != nil {
 		return "", err
 	}
-	report = filepath.Join(f.o.out, "report.html")
+	report = filepath.Join(f.opts.out, "report.html")
 	if err := fsutil.WriteFile(report, html.Bytes(), 0o666); err != nil {
 		return "", err
 	}
 	return report, nil
 }
 
-// keepPrivate makes the reports of r private if they may have recorded calls, or steps of a private file.
+// keepPrivate makes the files that the command writes from now on private if they may hold secrets: recorded calls or
+// entries, or steps from a private file of --replay or --corpus.
 func (f *fuzzOutput) keepPrivate(r *runner.Result) {
 	hasCalls := func(u runner.UnitTests) bool { return u.Calls > 0 }
 	if r.HasMachine() || slices.ContainsFunc(r.UnitTests, hasCalls) {
 		cli.KeepPrivate()
 	}
 
-	sources := f.o.replays
+	sources := f.opts.replays
 	if f.cfg != nil && f.cfg.Corpus != "" {
 		sources = append(slices.Clip(sources), f.cfg.Corpus)
 	}
@@ -309,13 +326,16 @@ func saveSequence(dir string, v *runner.Failure) (string, error) {
 	}
 }
 
-// Limits on the warnings shown in the terminal, on the lines of each one's example, and on the methods whose errors are
-// shown. The report has the rest.
+// These limit what the text output shows. The report has the rest.
 const (
-	shownWarnings     = 6
+	// shownWarnings limits the warnings that are shown in full.
+	shownWarnings = 6
+	// shownWarningLines limits the lines of a warning's example.
 	shownWarningLines = 4
-	shownPanicLines   = 20
-	shownMethods      = 6
+	// shownPanicLines limits the lines of a warning's story, except for a raft.FSM.
+	shownPanicLines = 20
+	// shownMethods limits the methods that never succeeded whose errors are shown.
+	shownMethods = 6
 )
 
 // fuzzText formats the result of a search as text for out. The verdict comes last, with any failing sequences.
@@ -323,8 +343,9 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	findings := findingPrinter{out: out, r: r, hasReport: report != ""}
-	isShort := r.HasMachine() && cli.NewScreen(out).Terminal
+	usesShortVerdict := r.HasMachine() && cli.NewScreen(out).Terminal
 
+	// Warnings come first.
 	for _, u := range r.FSMUpgrades {
 		if u.Obstacle != "" {
 			line("warning: the upgrade of %s was not tested with old snapshots and logs (%s)", u.Canister, u.Obstacle)
@@ -337,6 +358,8 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 	if r.HasFullCounts() && !r.WithoutModule {
 		b.WriteString(neverSucceededText(r.NeverSucceeded(), r.Terms))
 	}
+
+	// Then what has run, and the notes.
 	for _, p := range r.Replays {
 		if !p.Failed {
 			line("%s: %s", p.File, replayText(&p))
@@ -355,7 +378,9 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 			}
 		}
 	}
-	if r.Verdict != verdict.Violation && !isShort {
+
+	// Then the verdict. A violation prints its own verdict line.
+	if r.Verdict != verdict.Violation && !usesShortVerdict {
 		summary := r.Wording()
 		if cli.NewScreen(out).Terminal {
 			summary = r.Headline()
@@ -363,7 +388,7 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 		line("\n%s: %s", strings.ToUpper(string(r.Verdict)), r.Terms.Render(summary))
 	}
 	b.WriteString(findings.violations())
-	if isShort {
+	if usesShortVerdict {
 		return b.String() + upgrades + shortVerdict(out, r, report)
 	}
 
@@ -399,8 +424,9 @@ func coverageText(r *runner.Result) (text string) {
 	return text
 }
 
-// splitUpgradeVerdicts returns a paragraph for the verdict on each upgrade if r is a violation, and the notes that do
-// not repeat one. No paragraph begins with the word of a verdict, since scripts count those.
+// splitUpgradeVerdicts returns the notes of r, and a paragraph for the verdict on each upgrade. There are paragraphs
+// only if r is a violation, and they replace the notes with the same text. No paragraph begins with a verdict's word,
+// such as HELD, since scripts count those.
 func splitUpgradeVerdicts(r *runner.Result) (notes []string, paragraphs string) {
 	if r.Verdict != verdict.Violation {
 		return r.Notes, ""
@@ -449,6 +475,7 @@ func neverSucceededText(methods []runner.NamedCounts, terms goterms.Terms) strin
 	return fmt.Sprintf("warning: never succeeded: %s\n%s", strings.Join(display.Abridged(names, 12), ", "), &details)
 }
 
+// replayText describes the replay of a file that has not failed.
 func replayText(p *runner.Replay) string {
 	text := display.Count(uint64(p.Steps), "step")
 	if p.Skipped > 0 {
@@ -471,6 +498,7 @@ func replayText(p *runner.Replay) string {
 	return text
 }
 
+// ordersText describes the repetitions of a replay with other orders of map iteration.
 func ordersText(o runner.Orders) string {
 	text := fmt.Sprintf("nothing failed in %d further map orders", o.Tried)
 	if o.Held < o.Tried {

@@ -89,8 +89,8 @@ func TestFuzzTextSaysHowToStateAProperty(t *testing.T) {
 // Another shard may use a directive that matches nothing in this one.
 func TestAShardAmongOthersIsNoWholeSearch(t *testing.T) {
 	for count, want := range map[uint64]bool{1: true, 2: false} {
-		f := &fuzzOutput{o: &fuzzOptions{}, cfg: &Config{}}
-		f.o.shard.Count = count
+		f := &fuzzOutput{opts: &fuzzOptions{}, cfg: &Config{}}
+		f.opts.shard.Count = count
 		if got := f.isWholeSearch(&runner.Result{}); got != want {
 			t.Errorf("one of %d shards is whole: %t", count, got)
 		}

@@ -41,12 +41,13 @@ var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{
 	"openFiles": func() int { return openFiles },
 }).Parse(pageHTML))
 
-// The page shows at most maxDiagramRows events of a sequence, maxPageLines lines of its text and maxFunctions of a
-// module.
 const (
+	// maxDiagramRows limits the events in a sequence diagram.
 	maxDiagramRows = 200
-	maxPageLines   = 200
-	maxFunctions   = 3000
+	// maxPageLines limits the lines of a sequence's text.
+	maxPageLines = 200
+	// maxFunctions limits the functions of a module in the coverage tables.
+	maxFunctions = 3000
 )
 
 // openFiles is the number of source files that are unfolded at first.
@@ -74,22 +75,29 @@ type diagram struct {
 	Rows      []diagramRow
 }
 
+// diagramRow is one event, with the arrows that it draws between lifelines.
 type diagramRow struct {
 	runner.Event
 	Arrows []arrow
 }
 
-// arrow is an arrow in a diagram. Its position is in percent of the diagram's width.
+// arrow is a call or an answer in a diagram.
 type arrow struct {
-	Label, Class string
-	Left, Width  float64
+	Label string
+	// Class has the CSS classes: the arrow's kind, and "right", "left" or "self".
+	Class string
+	// Left and Width position the arrow, in percent of the diagram's width.
+	Left, Width float64
 }
 
+// newDiagram lays out the events. It leaves out the middle of a long sequence.
 func newDiagram(events []runner.Event) (d diagram) {
 	if n := len(events); n > maxDiagramRows {
 		gap := runner.Event{Part: true, Text: fmt.Sprintf("… %d more events", n-maxDiagramRows)}
 		events = slices.Concat(events[:maxDiagramRows/2], []runner.Event{gap}, events[n-maxDiagramRows/2:])
 	}
+
+	// Each lifeline runs down the middle of its lane. An arrow to itself takes the whole lane.
 	d.Lifelines = lifelines(events)
 	lane := 100 / float64(max(len(d.Lifelines), 1))
 	for _, e := range events {
@@ -112,14 +120,15 @@ func newDiagram(events []runner.Event) (d diagram) {
 // lifelines returns the users and then the canisters, each in the order of its first event.
 func lifelines(events []runner.Event) []string {
 	var names []string
-	receives := map[string]int{}
+	// A canister is recognized by receiving a call or sending an answer. It has the value 1, which sorts after users.
+	isCanister := map[string]int{}
 	for _, e := range events {
 		for _, a := range e.Arrows {
 			if a.Kind == "call" || a.From == a.To {
-				receives[a.To] = 1
+				isCanister[a.To] = 1
 			}
 			if a.Kind != "call" {
-				receives[a.From] = 1
+				isCanister[a.From] = 1
 			}
 			for _, name := range []string{a.From, a.To} {
 				if !slices.Contains(names, name) {
@@ -128,14 +137,16 @@ func lifelines(events []runner.Event) []string {
 			}
 		}
 	}
-	slices.SortStableFunc(names, func(a, b string) int { return receives[a] - receives[b] })
+	slices.SortStableFunc(names, func(a, b string) int { return isCanister[a] - isCanister[b] })
 	return names
 }
 
 // chart is the coverage curve over time, in a box of 1000 by 200.
 type chart struct {
+	// Points is the attribute of an SVG polyline.
 	Points string
-	Last   runner.Progress
+	// Last is the final sample, which sets the scale of both axes.
+	Last runner.Progress
 }
 
 func newChart(timeline []runner.Progress) chart {
@@ -147,9 +158,10 @@ func newChart(timeline []runner.Progress) chart {
 	return c
 }
 
-// functionGroup is a list of functions with a heading.
+// functionGroup is a table of the functions that have one degree of coverage.
 type functionGroup struct {
 	Title string
+	// Total counts the functions of the group. List may have fewer.
 	Total int
 	List  []runner.FunctionCoverage
 }
@@ -164,6 +176,7 @@ func functionGroups(c runner.CanisterResult) []functionGroup {
 			named[f.Name] = 1
 		}
 	}
+
 	groups := []functionGroup{{Title: "ran in part"}, {Title: "never ran"}, {Title: "ran in full"}}
 	all := slices.SortedStableFunc(slices.Values(c.Functions), func(a, b runner.FunctionCoverage) int {
 		return cmp.Or(named[b.Name]-named[a.Name], cmp.Compare(b.Edges-b.Taken, a.Edges-a.Taken))

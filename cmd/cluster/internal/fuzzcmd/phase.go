@@ -15,14 +15,16 @@ var phaseSteps = map[string]string{
 
 // Phases announces the phases of a search (see fuzz.Listener) as slow steps, one at a time.
 type Phases struct {
-	// Slow is cli.SlowStep for the command.
+	// Slow announces a step that may take long, and returns the function that ends it (see cli.SlowSteps).
 	Slow func(step string) (done func())
-	// Searching is the step of the search itself, or "" if that prints its own progress.
+	// Searching is the step to show during the search itself, or "" if the search prints its own progress.
 	Searching string
-	// BuildNote is application.HostBuildNote for the modules.
+	// BuildNote returns a remark to append to the step that builds the unit tests (see application.HostBuildNote).
 	BuildNote func() string
 
-	step string // the current one, or ""
+	// step is the text of the current step, or "" if there is none.
+	step string
+	// done ends the current step.
 	done func()
 }
 

@@ -38,7 +38,7 @@ func TestAPipeGetsEachSlowPhaseOfASearch(t *testing.T) {
 			for _, name := range []string{"compiling", "searching", "recording the unit tests", "",
 				"shrinking the examples of warnings", "shrinking the examples of warnings", "shrinking 9 steps",
 				"confirming without probes"} {
-				out.phase(name)
+				out.beginPhase(name)
 				time.Sleep(took)
 			}
 			out.phases.End()

@@ -23,6 +23,10 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
+// This file handles "cluster fuzz … -- COMMAND" for a raft.FSM that is searched as a module. It runs the user's
+// command, records the entries that the machine applies in it, and saves them in the corpus, where the search finds
+// them.
+
 // checkCommand returns an error if the flags do not fit the command after "--", from which a search records entries.
 func (o *fuzzOptions) checkCommand(args []string) error {
 	switch {
@@ -32,7 +36,7 @@ func (o *fuzzOptions) checkCommand(args []string) error {
 		return errors.New("a command after -- is for a search, not for --replay")
 	case o.corpus == "":
 		return errors.New("a command after -- needs --corpus, the directory for the entries that it records")
-	case len(o.own.Modules) != 1 || len(application.PackageDirs(o.own.Modules)) != 1:
+	case len(o.spec.Modules) != 1 || len(application.PackageDirs(o.spec.Modules)) != 1:
 		return errors.New("a command after -- needs one --module, the directory of a Go package with a raft.FSM")
 	}
 
@@ -48,7 +52,7 @@ func (o *fuzzOptions) recordCommand(c *cobra.Command, t *runner.Target) error {
 		return nil
 	}
 
-	name, dir := application.SplitModule(o.own.Modules[0])
+	name, dir := application.SplitModule(o.spec.Modules[0])
 	a := t.App(name)
 	if a.FSM == nil {
 		return fmt.Errorf("a command after -- records the entries of a raft.FSM, and %s is another program. "+
@@ -71,7 +75,8 @@ func (o *fuzzOptions) recordCommand(c *cobra.Command, t *runner.Target) error {
 		err = o.saveRecorded(c, t, a, result)
 	}
 
-	// An interrupt is the usual end of a server, but may be meant for all of this command.
+	// Ctrl-C is the usual way to stop a recorded server, but the user may also mean to stop cluster fuzz. So do not
+	// search, and say how to.
 	switch interrupted := ctx.Err() != nil; {
 	case interrupted && err == nil:
 		return &cli.ExitError{Code: cli.ExitUndecided,
@@ -95,7 +100,7 @@ func commandToRecord(c *cobra.Command) record.Command {
 	return command
 }
 
-// runRecorded runs the command with a tap in the raft.FSM of dir.
+// runRecorded runs the command after "--", built so that the raft.FSM of the package in dir logs its entries.
 func runRecorded(ctx context.Context, c *cobra.Command, dir string) (result *record.CommandResult, _ error) {
 	scratch, err := os.MkdirTemp("", "lockstep-record-")
 	if err == nil {
@@ -123,7 +128,7 @@ func (o *fuzzOptions) saveRecorded(c *cobra.Command, t *runner.Target, a *runner
 	var entries, added uint64
 	for _, log := range r.Logs {
 		s := proposal.SequenceOf(t, a, log)
-		if o.own.PreferFSM { // so that the file selects the machine too
+		if o.spec.PreferFSM { // so that a later command with this file tests the raft.FSM too
 			s.FailOn = append(s.FailOn, sequence.ProblemSnapshots)
 		}
 

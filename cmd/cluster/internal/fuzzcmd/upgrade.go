@@ -20,7 +20,12 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// parseFailOn sets the fields of cfg for --fail-on.
+// This file has the parts of cluster fuzz that concern --upgrade-from for a raft.FSM. Such a machine has two upgrades.
+// The module's upgrade copies the state's fields, as Lockstep's replicas do. The native judge gives old snapshots and
+// logs to the new version, as the user's own Raft does.
+
+// parseFailOn sets the fields of cfg for --fail-on. The words that only the native judge knows get fields of their own,
+// and the rest go to cfg.FailOn.
 func (o *fuzzOptions) parseFailOn(cfg *Config) error {
 	native := sequence.Set[sequence.Problem]{fsmcmd.ProblemRollback, fsmcmd.ProblemDiskErrors, fsmcmd.ProblemRaces,
 		fsmcmd.ProblemUpgradeDifferences}
@@ -39,12 +44,13 @@ func (o *fuzzOptions) parseFailOn(cfg *Config) error {
 	return nil
 }
 
-// openOldVersions sets o.olds, which the caller must close. machine may be nil.
+// openOldVersions sets o.oldVersions, which the caller must close, and checks them against the other flags. machine is
+// nil unless the module's tests declare lockstepFSM.
 func (o *fuzzOptions) openOldVersions(c *cobra.Command, cfg Config, machine *fsmcmd.Machine) (err error) {
-	if o.olds, err = o.own.OpenOldVersions(c.Context()); err != nil {
+	if o.oldVersions, err = o.spec.OpenOldVersions(c.Context()); err != nil {
 		return err
 	}
-	if len(cfg.failOnUpgrade) > 0 && len(o.olds) == 0 {
+	if len(cfg.failOnUpgrade) > 0 && len(o.oldVersions) == 0 {
 		return cli.UsageError(c, fmt.Errorf("--fail-on %s needs --upgrade-from, the old version of a raft.FSM",
 			cfg.failOnUpgrade))
 	}
@@ -52,7 +58,7 @@ func (o *fuzzOptions) openOldVersions(c *cobra.Command, cfg Config, machine *fsm
 		return nil
 	}
 
-	if old := o.olds[machine.Name]; old != nil && !gobuild.IsPackage(old.Path) {
+	if old := o.oldVersions[machine.Name]; old != nil && !gobuild.IsPackage(old.Path) {
 		return cli.UsageError(c, fmt.Errorf("--upgrade-from %s: the machine of %s runs natively, so its old version "+
 			"must be a directory or git:REVISION", old.Given, machine.Dir))
 	}
@@ -70,7 +76,8 @@ func (f *fuzzOutput) searchModules(ctx context.Context, s *fsmcmd.NativeRun, o f
 			return result, err
 		}
 
-		// The rest advises //lockstep:drop, which would also hide a loss in the machine's own snapshots.
+		// Keep only the first sentence. The rest advises //lockstep:drop, which would also hide a loss in the machine's
+		// own snapshots.
 		reason, _, _ := strings.Cut(refused.Refusal, ". ")
 		f.addNote("the upgrade of %s that copies fields is refused, which matters only on Lockstep's replicas "+
 			"(--fail-on state fails on it): %s", refused.Canister, reason)
@@ -80,14 +87,15 @@ func (f *fuzzOutput) searchModules(ctx context.Context, s *fsmcmd.NativeRun, o f
 	}
 }
 
-// fitToReplays leaves out of s.Target the old module of each raft.FSM that no sequence upgrades. Such sequences are
-// from a search of the new version alone, and would never reach it.
-func (f *fuzzOutput) fitToReplays(s *fsmcmd.NativeRun, sequences []*sequence.Sequence) (err error) {
+// dropUnusedOldModules removes from s.Target the old module of each raft.FSM that no replayed sequence upgrades. Such
+// sequences come from a search of the new version alone. With the old module installed, they would never reach the new
+// one.
+func (f *fuzzOutput) dropUnusedOldModules(s *fsmcmd.NativeRun, sequences []*sequence.Sequence) (err error) {
 	for _, a := range s.Target.Apps {
 		isUpgrade := func(step sequence.Step) bool { return step.Action == sequence.Upgrade && step.Canister == a.Name }
 		upgrades := func(saved *sequence.Sequence) bool { return slices.ContainsFunc(saved.Steps, isUpgrade) }
 
-		switch old := f.o.olds[a.Name]; {
+		switch old := f.opts.oldVersions[a.Name]; {
 		case slices.ContainsFunc(sequences, upgrades):
 			if old != nil && old.Unbuilt != nil {
 				return old.Unbuilt
@@ -122,8 +130,8 @@ func splitDifferences(r *runner.Result) (differences, others []*runner.Failure) 
 	return differences, others
 }
 
-// upgradeCases returns a case for each upgrade of a raft.FSM that was judged, and has no violation of its own. whole is
-// the case of the search.
+// upgradeCases returns a JUnit case for each upgrade of a raft.FSM that has held or is undecided. An upgrade's
+// violations have cases of their own. whole is the case of the search.
 func upgradeCases(r *runner.Result, whole junit.Case) (cases []junit.Case) {
 	for _, u := range r.FSMUpgrades {
 		if u.Verdict == verdict.Held || u.Verdict == verdict.Undecided {

@@ -15,8 +15,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// shortVerdict returns the end of the output about a raft.FSM on a terminal: a line for each clause of the summary, and
-// then a verdict that fits in one line.
+// shortVerdict returns the end of the output about a raft.FSM on a terminal, where the full summary would be a long
+// paragraph. Each further clause of the summary gets a labeled row, such as "caveat" or "note". The last line is the
+// verdict, clipped to lineWidth.
 func shortVerdict(out io.Writer, r *runner.Result, report string) string {
 	const labelWidth = 10
 	var b strings.Builder
@@ -24,13 +25,14 @@ func shortVerdict(out io.Writer, r *runner.Result, report string) string {
 		b.WriteString(cli.Hang(out, fmt.Sprintf("%-*s", labelWidth, label), display.OneLine(text)) + "\n")
 	}
 
-	// The end of the verdict is never clipped.
+	// The number of upgrade differences ends the verdict's line, and is never clipped.
 	var end string
 	if differences, _ := splitDifferences(r); differences != nil {
 		end = "; " + display.Count(uint64(len(differences)), "difference") + " (see --fail-on upgrade-differences)"
 	}
 	width := lineWidth - len(end)
 
+	// line is the verdict, and clauses are the parts of the summary that get rows.
 	accepted := acceptedNames(r)
 	var clauses runner.Summary
 	line := strings.ToUpper(string(r.Verdict)) + ": "
@@ -43,16 +45,16 @@ func shortVerdict(out io.Writer, r *runner.Result, report string) string {
 		line += r.Terms.Render(r.Clauses[0].Text)
 		clauses = r.Clauses[1:]
 	}
-	if r.Verdict == verdict.Held && end == "" { // the line has no room for both
+	if r.Verdict == verdict.Held && end == "" { // the line has no room for both these counts and the differences
 		line += heldCounts(r, len(accepted))
 	}
 	if r.Verdict == verdict.Undecided && utf8.RuneCountInString(line) > width {
-		clauses = r.Clauses
+		clauses = r.Clauses // the line will be clipped, so a row repeats its reason in full
 	}
 
 	for _, c := range clauses {
 		switch text := r.Terms.Render(c.Text); {
-		case !c.IsCaveat(): // it stays whole: it may have advice, or a reason why the search is undecided
+		case !c.IsCaveat(): // never clipped: it may have advice, or a reason why the search is undecided
 			row("note", text)
 		case report != "":
 			row("caveat", clipped(text, lineWidth-labelWidth))
@@ -92,7 +94,8 @@ func acceptedNames(r *runner.Result) (names []string) {
 	return names
 }
 
-// heldCounts returns the end of a passing verdict, which counts what weakens it.
+// heldCounts returns the counts that follow a passing verdict, and show how strong it is: the kinds of command that
+// succeeded, the kills, the caveats and the accepted findings.
 func heldCounts(r *runner.Result, accepted int) (text string) {
 	if succeeded, all := r.Kinds(); all > 0 && r.Replays == nil {
 		text += fmt.Sprintf(", %d of %s", succeeded, display.Count(uint64(all), "kind"))
@@ -116,7 +119,8 @@ func heldCounts(r *runner.Result, accepted int) (text string) {
 	return text
 }
 
-// findingCounts counts the violations of both tiers.
+// findingCounts counts the violations with a consequence and the field differences, as in "1 finding, and 2 fields to
+// fix or accept".
 func findingCounts(r *runner.Result) string {
 	var counts []string
 	consequences := len(r.Consequences())
