@@ -156,8 +156,8 @@ func TestPagesAreCollected(t *testing.T) {
 	if err := w.run(nil); err != nil {
 		t.Fatal(err)
 	}
-	if made := w.Stats.Passed * 32; made < 3*runner.LeastCollect ||
-		w.Explorer.Pages() > runner.LeastCollect+runner.LeastCollect/4 {
+	if made := w.Stats.Passed * 32; made < 3*runner.MinCollectPages ||
+		w.Explorer.Pages() > runner.MinCollectPages+runner.MinCollectPages/4 {
 		t.Errorf("%d of %d pages are left", w.Explorer.Pages(), made)
 	}
 }

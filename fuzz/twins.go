@@ -86,7 +86,7 @@ func (s *search) newTwins(w *worker) *twinScheduler {
 		case w.FailsOn(p.Name, sequence.ProblemNondeterminism):
 			add(twinCheck{program: p, check: (*twin.Checker).Nondeterminism, percent: failOnPercent, covered: covered})
 		case s.options.BriefTwins && len(p.Hidden) == 0:
-			add(twinCheck{program: p, check: (*twin.Checker).Glance, percent: briefPercent, brief: true,
+			add(twinCheck{program: p, check: (*twin.Checker).QuickNondeterminism, percent: briefPercent, brief: true,
 				covered: covered})
 		}
 		if w.FailsOn(p.Name, sequence.ProblemSnapshots) && p.CanRestore() {
@@ -299,7 +299,7 @@ func (t *twinScheduler) checker(p *twin.Program) (_ *twin.Checker, err error) {
 			return nil, err
 		}
 		c.Ended = func() bool { return t.w.search.stepLimit.Load() == 0 }
-		c.FoundRow = t.w.search.foundFieldDiff
+		c.OnFieldDiff = t.w.search.foundFieldDiff
 		t.checkers[p] = c
 	}
 	return t.checkers[p], nil
@@ -404,7 +404,7 @@ func (s *search) finishFieldDiffs(ctx context.Context, result *runner.Result, pl
 		for _, w := range s.workers {
 			if c := w.twins.checkers[p]; c != nil {
 				first = cmp.Or(first, c)
-				first.LearnRows(c)
+				first.MergeLatent(c)
 			}
 		}
 		if first == nil {
@@ -412,7 +412,7 @@ func (s *search) finishFieldDiffs(ctx context.Context, result *runner.Result, pl
 		}
 
 		first.Ended = nil
-		diffs, err := first.Rows(ctx, result.Violations, plain)
+		diffs, err := first.FieldDiffs(ctx, result.Violations, plain)
 		if err != nil {
 			return err
 		}

@@ -33,7 +33,7 @@ func newTypedCalls(w *worker) *typedCalls {
 			}
 			described = append(described, typed.Method{Signature: &m.Signature, Name: m.Name, Hints: &a.Last.Hints,
 				Results: a.Interface.Methods[m.Export].Results, Query: m.Query, IsCommand: m.IsCommand(),
-				Parsed: m.Parsed(), Center: m.Center, Weight: m.Weight})
+				Parsed: m.ParserSamples(), Center: m.Center, Weight: m.Weight})
 		}
 	}
 

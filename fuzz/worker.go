@@ -109,7 +109,7 @@ func (s *search) newWorker(index int) (*worker, error) {
 	w.SkipsRefused = s.skipsRefused()
 	w.Wanted = w.isNew
 	w.Warn = w.noteWarning
-	w.Kept = w.savedStates
+	w.LiveStates = w.savedStates
 	w.Ended = w.sequenceEnded
 	w.Stats.LastPath = w.userCoverage.lastPath
 
@@ -225,8 +225,8 @@ func (w *worker) runSequence(work uint64, run func() error) error {
 		return err
 	}
 
-	// Up to LeastCollect of the pages may be garbage that the runner has not freed yet.
-	if w.Pages > w.basePages+runner.MaxSavedPages+runner.LeastCollect {
+	// Up to MinCollectPages of the pages may be garbage that the runner has not freed yet.
+	if w.Pages > w.basePages+runner.MaxSavedPages+runner.MinCollectPages {
 		return w.evictStates()
 	}
 	return nil

@@ -121,7 +121,8 @@ func TestLooksAtTheClockAreQuick(t *testing.T) {
 	}
 }
 
-// TestClockNeverGoesBack: the iterations of Go's sysmon take no time for others, also if one of them goes on in between.
+// TestClockNeverGoesBack: the iterations of Go's sysmon take no time for others, also if one of them goes on in
+// between.
 func TestClockNeverGoesBack(t *testing.T) {
 	needTracing(t)
 	for seed := range repetitions(8) {

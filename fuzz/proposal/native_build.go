@@ -88,7 +88,7 @@ func searchTestFile(p *gobuild.Package) []byte {
 		methods[name] = fn.Name()
 	}
 	return fmt.Appendf(nil, searchTestTemplate, gobuild.LanguageVersion, p.Root.Types.Name(), p.Root.Types.Path(),
-		native.SupportPath(p, "search/remix"), p.Options, methods)
+		native.SupportPath(p, "search/remix"), p.OmitsOptions, methods)
 }
 
 const searchTestTemplate = `%spackage %s_test

@@ -30,7 +30,7 @@ func (s *Source) StepsOf(r *runner.Runner, calls []wire.Call) (steps []sequence.
 			if len(c.Reply) > 0 {
 				reply = moduleReply(s.App.Interface.Methods[m.Name].Results, c.Reply)
 			}
-			if references := r.Adopt(issued, step, reply); len(m.Args) == 0 {
+			if references := r.BindExternalCall(issued, step, reply); len(m.Args) == 0 {
 				step.References = references
 			}
 		}

@@ -15,8 +15,8 @@ type Literal struct {
 	// Field identifies the literal's position in the argument.
 	Field string
 	Text  string
-	// MayCount is set if the number at the end of Text may come from a counter, so that a guess may lower it.
-	MayCount bool
+	// MayBeCounter is set if the number at the end of Text may come from a counter, so that a guess may lower it.
+	MayBeCounter bool
 }
 
 // Reply maps each path in a successful reply to the string or decimal integer at that path.
@@ -49,8 +49,8 @@ type Sequence interface {
 type Removal struct {
 	// From and To are the bounds of the removed steps: [From, To).
 	From, To int
-	// Left, if it is not 0, keeps the step From with that many calls. The range then has only this step.
-	Left int
+	// RemainingCalls, if it is not 0, keeps the step From with that many calls. The range then has only this step.
+	RemainingCalls int
 	// decrement is the guessed amount by which later numbers fall. If it is 0, literals follow their sources instead.
 	decrement int
 }
@@ -100,10 +100,10 @@ func Shrink(sequence Sequence) (shrunk bool) {
 		s.misses = 0
 		for i := len(s.steps) - 2; i >= 0; i = min(i, len(s.steps)-1) - 1 {
 			for calls := (s.steps[i].Calls + 1) / 2; calls > 0 && i < len(s.steps)-1 && s.misses < maxMisses; {
-				r := Removal{From: i, To: i + 1, Left: s.steps[i].Calls - calls, decrement: ids * calls}
-				removed := r.Left >= 0 && s.affectsLiterals(r) && s.tryRemoval(r)
+				r := Removal{From: i, To: i + 1, RemainingCalls: s.steps[i].Calls - calls, decrement: ids * calls}
+				removed := r.RemainingCalls >= 0 && s.affectsLiterals(r) && s.tryRemoval(r)
 				shrunk = shrunk || removed
-				if !removed || r.Left == 0 {
+				if !removed || r.RemainingCalls == 0 {
 					calls /= 2
 				}
 			}
@@ -221,7 +221,7 @@ func (s *shrinker) newText(r Removal, step int, l Literal, replyOf func(int) Rep
 	// a text with a prefix if it has a source.
 	prefix := strings.TrimRight(l.Text, digits)
 	n, err := strconv.Atoi(l.Text[len(prefix):])
-	mayCount := l.MayCount && err == nil && (prefix == "" || prefix != "-" && s.sources[l.Text] == nil)
+	mayCount := l.MayBeCounter && err == nil && (prefix == "" || prefix != "-" && s.sources[l.Text] == nil)
 	if !mayCount || r.decrement == 0 || n < r.decrement {
 		return l.Text, ""
 	}

@@ -50,7 +50,7 @@ func (s *shop) begin(t *testing.T, commands string) {
 		words := strings.Fields(command)
 		step := Step{Kind: words[0], Calls: 1}
 		for n, word := range words[1:] {
-			step.Literals = append(step.Literals, Literal{Field: fmt.Sprint(n), Text: word, MayCount: s.counts})
+			step.Literals = append(step.Literals, Literal{Field: fmt.Sprint(n), Text: word, MayBeCounter: s.counts})
 		}
 		s.steps = append(s.steps, step)
 	}

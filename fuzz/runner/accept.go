@@ -96,7 +96,7 @@ func (r *Result) ClosingLines(f *Failure) (lines []string) {
 
 // DirectivePlace says where the owner of a raft.FSM may write //lockstep:accept.
 func (r *Result) DirectivePlace() string {
-	if r.IsOfTest {
+	if r.UsesLockstepFSM {
 		return "beside lockstepFSM"
 	}
 	return "in a file with //go:build lockstep"

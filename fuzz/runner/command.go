@@ -62,9 +62,9 @@ func (r *Release) takesCommands(m *Method) bool {
 // IsCommand reports whether m is a kind of command.
 func (m *Method) IsCommand() bool { return m.form != nil }
 
-// Parsed returns valid sample texts for the fields of the command m that the program passes to a parser, by the fields'
-// types.
-func (m *Method) Parsed() map[*candid.Type][]string { return m.form.Samples() }
+// ParserSamples returns valid sample texts for the fields of the command m that the program passes to a parser, by the
+// fields' types.
+func (m *Method) ParserSamples() map[*candid.Type][]string { return m.form.Samples() }
 
 // message returns the bytes that the canister receives for an argument of m. ok is false if arg does not fit a kind of
 // command.

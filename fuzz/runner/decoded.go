@@ -104,7 +104,7 @@ func (e *experiment) trySamples(samples Samples) error {
 	}
 
 	e.SkipsChecks = func() bool { return true }
-	e.Kept = func() []fsm.SavedState { return e.kept }
+	e.LiveStates = func() []fsm.SavedState { return e.kept }
 	e.Ended = func() bool { return e.decoded || e.Work > decodingWork }
 	for i := 0; i < len(traces) && !e.Ended(); i++ {
 		e.Bounded = i >= len(samples.Given)

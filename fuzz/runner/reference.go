@@ -38,9 +38,9 @@ func (r *Runner) Resolve(s *sequence.Step) {
 	s.References = r.Stats.Messages.Bind(r.Calls, s.Arg, release.Hints.Source.Strings)
 }
 
-// Adopt returns the references for s, a call that was made outside of this runner, as by a unit test. issued holds the
-// values of the calls before it, and gets those of s. reply is nil if the call has failed.
-func (r *Runner) Adopt(issued value.Issued, s sequence.Step, reply []byte) []value.Reference {
+// BindExternalCall returns the references for s, a call that was made outside of this runner, as by a unit test. issued
+// holds the values of the calls before it, and gets those of s. reply is nil if the call has failed.
+func (r *Runner) BindExternalCall(issued value.Issued, s sequence.Step, reply []byte) []value.Reference {
 	r.decodeStep(&s)
 	call := value.Call{Label: s.Label, Arg: s.Arg, Reply: reply, Decoded: r.encodedValues(reply)}
 	return r.Stats.Messages.Adopt(issued, call)

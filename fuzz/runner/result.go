@@ -77,8 +77,8 @@ type Result struct {
 	WithoutModule bool `json:"-"`
 	// KeptGoing is set for a search with --keep-going.
 	KeptGoing bool `json:"-"`
-	// IsOfTest is set if a test's lockstepFSM has created the machine. Directives in test files then count.
-	IsOfTest bool `json:"-"`
+	// UsesLockstepFSM is set if a test's lockstepFSM has created the machine. Directives in test files then count.
+	UsesLockstepFSM bool `json:"-"`
 	// Accepted has the directives //lockstep:accept of each Go package.
 	Accepted []*accept.Set `json:"-"`
 

@@ -108,8 +108,8 @@ type Runner struct {
 	// Compare, if not nil, runs in place of a step Rest. Package twin shrinks its failures through it.
 	Compare Comparison
 
-	// Kept, if not nil, returns the saved states that are still needed. Collect frees the pages of all others.
-	Kept func() []fsm.SavedState
+	// LiveStates, if not nil, returns the saved states that are still needed. Collect frees the pages of all others.
+	LiveStates func() []fsm.SavedState
 	// collectAt is the number of pages at which Collect runs next.
 	collectAt uint64
 	// Pages is the number of allocated memory pages after the last step.
@@ -138,8 +138,8 @@ type Runner struct {
 // MaxSavedPages is the limit that users of a runner keep for the memory pages of their saved states: 256 MiB.
 const MaxSavedPages = 64 << 10
 
-// LeastCollect is the minimum number of pages (64 MiB) that must be allocated before unused pages are freed again.
-const LeastCollect = 16 << 10
+// MinCollectPages is the minimum number of pages (64 MiB) that must be allocated before unused pages are freed again.
+const MinCollectPages = 16 << 10
 
 // NewRunner returns a runner at the initial state. It checks no properties yet.
 func (t *Target) NewRunner(cfg fsm.Config) (*Runner, error) {
@@ -163,7 +163,7 @@ func (t *Target) NewRunner(cfg fsm.Config) (*Runner, error) {
 	r.judge.Wanted = func(*Counterexample) bool { return false }
 	r.refresh()
 	r.Pages = r.Explorer.Pages()
-	r.collectAt = r.Pages + LeastCollect
+	r.collectAt = r.Pages + MinCollectPages
 
 	// A restored state may have outstanding calls. Track them, so that they can be finished first.
 	for _, key := range r.Explorer.Calls() {
@@ -309,12 +309,12 @@ func (r *Runner) finishStep(s *sequence.Step) error {
 // Collect frees the memory pages that belong neither to the current state nor to a saved state that is still needed.
 func (r *Runner) Collect() {
 	keep := []fsm.SavedState{r.First.Machine}
-	if r.Kept != nil {
-		keep = append(keep, r.Kept()...)
+	if r.LiveStates != nil {
+		keep = append(keep, r.LiveStates()...)
 	}
 	r.Explorer.Collect(keep)
 	r.Pages = r.Explorer.Pages()
-	r.collectAt = r.Pages + LeastCollect
+	r.collectAt = r.Pages + MinCollectPages
 }
 
 // explorerStep performs one operation on an fsm.Explorer, with the given faults and fuel limit.

@@ -73,7 +73,7 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 
 	// The repeated steps must not add to the counts of the result.
 	stats := r.Stats
-	defer func() { r.Stats, r.Kept, r.upgradeAsked = stats, nil, false }()
+	defer func() { r.Stats, r.LiveStates, r.upgradeAsked = stats, nil, false }()
 	r.Stats = NewStats(r.Target)
 	r.Focus(f.Key)
 	r.Ended = nil
@@ -103,7 +103,7 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 func (a *accountBuilder) applyAll(steps []sequence.Step) error {
 	err := a.Begin()
 	a.recorder = record.New(a.state(), record.Options{Start: a.Explorer.Time(), Private: a.Config.Private})
-	a.Kept = a.recorder.Kept
+	a.LiveStates = a.recorder.Kept
 	a.Scenario = gotest.Scenario{Start: a.now(), Arg: a.app.Arg}
 
 	for i := 0; i < len(steps) && err == nil; i++ {

@@ -25,9 +25,9 @@ type Checker struct {
 	// RecordedLogs is the number of logs in a recording while Judge is given one of them, and otherwise 0. Those logs
 	// share a budget of snapshots (recorded.go).
 	RecordedLogs int
-	// FoundRow, unless it is nil, receives a field difference before shrinking, whenever a field differs in a new check
-	// or shape.
-	FoundRow func(*runner.Failure)
+	// OnFieldDiff, unless it is nil, receives a field difference before shrinking, whenever a field differs in a new
+	// check or shape.
+	OnFieldDiff func(*runner.Failure)
 
 	engine *canister.Engine
 	// original runs each sequence first. Restored sides and most twins run on it too, from saved states.
@@ -62,7 +62,7 @@ type Checker struct {
 	prepared *run
 	// searching is set while a sequence of a search is checked. The checks then take shortcuts that a replay does not.
 	searching bool
-	// glancing is set during Glance.
+	// glancing is set during QuickNondeterminism.
 	glancing bool
 	// searchedSequences counts the sequences that a search has had checked.
 	searchedSequences uint64

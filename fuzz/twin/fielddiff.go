@@ -79,8 +79,8 @@ func (c *Checker) recordLatent(d *difference) {
 		cause: c.reason(&unnamed, ""), rank: d.rank()}
 
 	c.latentExamples[d.key] = o
-	if old == nil && c.FoundRow != nil {
-		c.FoundRow(asFieldDiff(c.target.Describe(o.example),
+	if old == nil && c.OnFieldDiff != nil {
+		c.OnFieldDiff(asFieldDiff(c.target.Describe(o.example),
 			&fieldDiff{latentExample: o, lines: []accept.Finding{o.line}}))
 	}
 }
@@ -101,8 +101,8 @@ func (d *difference) rank() int {
 	return 2
 }
 
-// LearnRows adds the latent differences that another checker of the program has seen.
-func (c *Checker) LearnRows(other *Checker) {
+// MergeLatent adds the latent differences that another checker of the program has seen.
+func (c *Checker) MergeLatent(other *Checker) {
 	for subject, paths := range other.latentPaths {
 		c.latentPaths[subject] = addNames(c.latentPaths[subject], paths...)
 	}
@@ -197,9 +197,10 @@ type FieldDiff struct {
 	Origin *runner.Counterexample
 }
 
-// Rows shrinks and confirms the field differences that c has seen, as Violation does. It also completes the findings of
-// the violations. All field differences together get at most the work of one violation.
-func (c *Checker) Rows(ctx context.Context, violations []*runner.Failure, plain *canister.Engine) (list []FieldDiff,
+// FieldDiffs shrinks and confirms the field differences that c has seen, as Violation does. It also completes the
+// findings of the violations. All field differences together get at most the work of one violation.
+func (c *Checker) FieldDiffs(ctx context.Context, violations []*runner.Failure,
+	plain *canister.Engine) (list []FieldDiff,
 	err error) {
 	diffs := c.resolveFieldDiffs(violations)
 	if len(diffs) == 0 {
@@ -229,8 +230,8 @@ func (c *Checker) Rows(ctx context.Context, violations []*runner.Failure, plain 
 	return list, nil
 }
 
-// replayFieldDiffs is like Rows after the replay of one sequence, but does not shrink. It then forgets the examples, so
-// that the next sequence is judged by itself.
+// replayFieldDiffs is like FieldDiffs after the replay of one sequence, but does not shrink. It then forgets the
+// examples, so that the next sequence is judged by itself.
 func (c *Checker) replayFieldDiffs(violations []*runner.Failure) (list []*runner.Failure, _ error) {
 	c.reproducesFieldDiff = true
 	defer func() { c.reproducesFieldDiff = false }()

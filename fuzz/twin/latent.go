@@ -137,16 +137,16 @@ func (c *Checker) latentDifferences(problem sequence.Problem, d difference,
 		// may occur. Between twins neither side is the reference, so a value is only changed or reordered. Between a
 		// lagging and a new instance, a value is kept.
 		switch {
-		case d.followsEarlierDiff && l.Shape == l.Wider:
-			l.Shape, l.Wider = accept.Changed, accept.Wide
+		case d.followsEarlierDiff && l.Shape == l.GeneralShape:
+			l.Shape, l.GeneralShape = accept.Changed, accept.Wide
 		case d.followsEarlierDiff:
-			l.Wider = accept.Wide
+			l.GeneralShape = accept.Wide
 		case problem == sequence.ProblemNondeterminism && l.Shape != accept.Order:
-			l.Shape, l.Wider = accept.Changed, accept.Changed
-		case d.keptByLagging && l.Shape == l.Wider:
-			l.Shape, l.Wider = accept.Kept, accept.Kept
+			l.Shape, l.GeneralShape = accept.Changed, accept.Changed
+		case d.keptByLagging && l.Shape == l.GeneralShape:
+			l.Shape, l.GeneralShape = accept.Kept, accept.Kept
 		case d.keptByLagging:
-			l.Wider = accept.Kept
+			l.GeneralShape = accept.Kept
 		}
 
 		d := d
@@ -179,13 +179,13 @@ func (d *difference) latentFindings() []accept.Finding {
 
 	// A field that differs without a known source, or by a late write, differs in every check. So the directives for
 	// those two accept it here too.
-	names := []accept.Finding{in(d.check(), l.Shape|l.Wider), fieldFinding(d.check(), l.Field),
+	names := []accept.Finding{in(d.check(), l.Shape|l.GeneralShape), fieldFinding(d.check(), l.Field),
 		in(accept.Repetition, accept.Changed), in(accept.LateWrite, accept.Changed)}
 
 	// After later calls, the directive of any check that could explain the difference accepts it too.
 	for _, check := range d.trial.laterChecks() {
 		if d.isLater() && check != d.check() {
-			names = append(names, in(check, l.Shape|accept.Changed|l.Wider), fieldFinding(check, l.Field))
+			names = append(names, in(check, l.Shape|accept.Changed|l.GeneralShape), fieldFinding(check, l.Field))
 		}
 	}
 	return names

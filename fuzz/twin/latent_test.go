@@ -27,7 +27,7 @@ func confirmedText(t *testing.T, c *Checker, f *runner.Counterexample) string {
 // fieldDiffsText returns the names, the findings and the stories of the field differences of a search.
 func fieldDiffsText(t *testing.T, c *Checker) (text string) {
 	t.Helper()
-	rows, err := c.Rows(t.Context(), nil, c.engine)
+	rows, err := c.FieldDiffs(t.Context(), nil, c.engine)
 	must(t, err)
 	for _, r := range rows {
 		if !r.Confirmed {
@@ -51,7 +51,7 @@ func TestLatentDifferencesAreRows(t *testing.T) {
 		t.Fatalf("latent differences have ended a check, after %d overlaps: %v", other.Counts.overlaps, findings)
 	}
 
-	c.LearnRows(other)
+	c.MergeLatent(other)
 	wantAll(t, fieldDiffsText(t, c),
 		"app-field [clock: changed stats.last] app.Apply depends on the clock (machine.go:",
 		"[Restore: lost,kept stats.last] app.Restore",

@@ -79,7 +79,7 @@ func (p *Program) install(engine *canister.Engine, s hooks.Settings) (*machine, 
 
 	m.Runner, m.start = r, r.Explorer.Time()
 	r.SkipsChecks = func() bool { return true }
-	r.Kept = func() []fsm.SavedState { return m.kept }
+	r.LiveStates = func() []fsm.SavedState { return m.kept }
 	r.Work += installWork + r.Pages*runner.PageWork
 	m.collectAt = r.Pages + collectPages
 

@@ -25,16 +25,17 @@ func (c *Checker) Nondeterminism(t *sequence.Trace) ([]Finding, error) {
 	})
 }
 
-// Glance is like Nondeterminism, but tries only the first variations of each source, and reports no warnings.
-func (c *Checker) Glance(t *sequence.Trace) ([]Finding, error) {
+// QuickNondeterminism is like Nondeterminism, but tries only the first variations of each source, and reports no
+// warnings.
+func (c *Checker) QuickNondeterminism(t *sequence.Trace) ([]Finding, error) {
 	c.glancing = true
 	defer func() { c.glancing = false }()
 	findings, err := c.Nondeterminism(t)
 	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Warning }), err
 }
 
-// glancedVariations is the number of variations of a source that Glance tries on the original's machine. It tries at
-// most one more on a reinstalled machine.
+// glancedVariations is the number of variations of a source that QuickNondeterminism tries on the original's machine.
+// It tries at most one more on a reinstalled machine.
 const glancedVariations = 3
 
 // Window is the number of calls at the end of a search's sequence in which twins always vary their source.
@@ -88,7 +89,8 @@ func (c *Checker) checkSources(r *run, only hooks.Source) error {
 	return nil
 }
 
-// glanced returns the variations in list that Glance tries. The reinstalled variations must come last in list.
+// glanced returns the variations in list that QuickNondeterminism tries. The reinstalled variations must come last in
+// list.
 func glanced(list []variation) []variation {
 	shared := slices.IndexFunc(list, func(v variation) bool { return v.reinstalled })
 	if shared < 0 {

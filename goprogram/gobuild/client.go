@@ -77,7 +77,7 @@ func (c Client) programOf(s *source) (goclient.Program, error) {
 	}
 
 	clientDir := realPath(c.Dir)
-	for _, p := range s.Users {
+	for _, p := range s.UserPackages {
 		if realPath(p.Dir) == clientDir {
 			return goclient.Program{}, fmt.Errorf("%s is a part of the program, which cannot use the network: "+
 				"give the client a directory of its own, such as ./client", c.Dir)
@@ -129,14 +129,14 @@ func (c clientImports) isVisible(path string) bool {
 	if !isInternal {
 		return true
 	}
-	i := slices.IndexFunc(c.Users, func(p *gosource.Checked) bool { return p.ImportPath == path })
+	i := slices.IndexFunc(c.UserPackages, func(p *gosource.Checked) bool { return p.ImportPath == path })
 	if i < 0 {
 		return false
 	}
 
 	// The client may be in another module, so the rule is applied to directories and not to import paths.
 	up := strings.Repeat("/..", 1+strings.Count(path[len(parent):], "/"))
-	return isWithin(c.dir, filepath.Join(realPath(c.Users[i].Dir), up))
+	return isWithin(c.dir, filepath.Join(realPath(c.UserPackages[i].Dir), up))
 }
 
 // importChangesGoMod reports whether the user's go.mod would have to change, or the user's next go command would change

@@ -41,7 +41,7 @@ func (f *commandFinder) findCommands(p *program) {
 	for _, m := range p.methods {
 		directives := p.commandDirectives[m.fn.Origin()]
 		for _, d := range directives {
-			if !program.Carries(d) {
+			if !program.CanEncode(d) {
 				f.refuse(m.fn.Pos(), "//lockstep:command: %s cannot carry the type %s", d.Format, f.TypeName(d.Type))
 			}
 		}
@@ -49,7 +49,7 @@ func (f *commandFinder) findCommands(p *program) {
 		var found *command.Method
 		if directives == nil {
 			found = f.inferCommands(program, m)
-		} else if found = program.Directed(m.fn, gotypes.Params(m.fn), directives); found == nil {
+		} else if found = program.MethodFromDirectives(m.fn, gotypes.Params(m.fn), directives); found == nil {
 			f.refuse(m.fn.Pos(), "%s has //lockstep:command, but no parameter that is a []byte or a string",
 				m.fn.Name())
 		}

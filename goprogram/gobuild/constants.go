@@ -45,7 +45,7 @@ func constants(code *gosource.Code) (c Constants) {
 	}
 
 	// The root package comes first, so that the limit drops the constants of its dependencies.
-	for _, p := range slices.Backward(code.Users) {
+	for _, p := range slices.Backward(code.UserPackages) {
 		for _, file := range p.Files {
 			ast.Inspect(file, visit)
 		}

@@ -56,7 +56,7 @@ func BlockOf(function string) (id int, ok bool) {
 // cover adds instrumented copies of the user's files to an overlay, and returns the originals with their blocks.
 func (l *linker) cover(ctx context.Context, files overlay, scratch string) (sources []File, err error) {
 	c := coverer{dir: l.Root.Dir, input: filepath.Join(scratch, "input.go")}
-	for _, p := range l.Users {
+	for _, p := range l.UserPackages {
 		for _, name := range p.GoFiles {
 			f, original := File{Name: path.Join(p.ImportPath, name)}, filepath.Join(p.Dir, name)
 			if f.Text, err = l.settings.readFile(original); err != nil {

@@ -80,7 +80,7 @@ func (r *directiveReader) readDirectives() directives {
 	d := directives{queries: map[types.Object]bool{}, ignored: map[types.Object]bool{},
 		forUpgrades:       upgrade.NewDirectives(r.upgrades),
 		commandDirectives: map[types.Object][]infer.Directive{}}
-	for _, p := range r.Users {
+	for _, p := range r.UserPackages {
 		for _, file := range p.Files {
 			refusals, warnings := r.refusals, r.warnings
 			objects, fields := documentedObjects(r.Code, file), documentedFields(p.ImportPath, file)

@@ -31,7 +31,7 @@ func (c *fsmCoverage) appendDispatch(wasm []byte) []byte {
 	branches := c.Branches(apply)
 
 	d := metadata.Dispatch{Branches: c.branchBlocks(branches)}
-	if widest := c.branchBlocks(c.WidestChoice(apply)); !slices.Equal(widest, d.Branches) {
+	if widest := c.branchBlocks(c.LargestDispatch(apply)); !slices.Equal(widest, d.Branches) {
 		d.Widest = widest
 	}
 	for _, statement := range c.Rejections(apply, branches) {

@@ -36,7 +36,7 @@ func loadProgram(ctx context.Context, dir string, preferFSM bool) (s *source, er
 	// A machine needs a second load only if the first has failed or was skipped, or if the tag selects other files.
 	isTagged := func(p *gosource.Checked) bool { return settings.scanForFSM(p.Dir).HasTag }
 	if s == nil ||
-		(slices.ContainsFunc(s.Users, isTagged) && (syntax.Type != "" || s.fsmSource().Candidates() != nil)) {
+		(slices.ContainsFunc(s.UserPackages, isTagged) && (syntax.Type != "" || s.fsmSource().Candidates() != nil)) {
 		settings.addTag(raftfsm.Tag)
 		settings.patchesMainModule = !syntax.HasCgo
 		if s, err = load(ctx, dir); err != nil {

@@ -70,7 +70,7 @@ func (u *uncompiled) predictRefusal(syntax raftfsm.Syntax, preferFSM bool) error
 	// files, the source does not show that program.
 	mayBeOrdinary := u.Root.Types.Scope().Lookup("New") != nil && !syntax.HasFunction
 	isTagged := func(p *gosource.Checked) bool { return u.settings.scanForFSM(p.Dir).HasTag }
-	if mayBeOrdinary && slices.ContainsFunc(u.Users, isTagged) {
+	if mayBeOrdinary && slices.ContainsFunc(u.UserPackages, isTagged) {
 		return nil
 	}
 
@@ -92,9 +92,9 @@ func (u *uncompiled) predictRefusal(syntax raftfsm.Syntax, preferFSM bool) error
 
 	// Type errors make the result unsure in two ways. A missing type may hide the machine, or the constructor that the
 	// user's lockstepFSM is. Or an error may lie in a declaration that decides the refusal.
-	m := u.fsmSource().Likeliest()
+	m := u.fsmSource().LikeliestMachine()
 	isUnknown := m == nil || (syntax.HasFunction && m.Constructor == nil)
-	if (isUnknown && len(u.errors) > 0) || (!isUnknown && slices.ContainsFunc(m.Decisive(), u.isIncomplete)) {
+	if (isUnknown && len(u.errors) > 0) || (!isUnknown && slices.ContainsFunc(m.RefusalCode(), u.isIncomplete)) {
 		return nil
 	}
 	return u.selectFSM(syntax)

@@ -113,7 +113,7 @@ func firstProblem(err error) string {
 func nativeAdvice(ctx context.Context, dir string, syntax raftfsm.Syntax) string {
 	advice := raftfsm.NativeAdviceFor(syntax.Type)
 	withUncompiled(ctx, dir, true, func(u *uncompiled) {
-		if m := u.fsmSource().Likeliest(); m != nil {
+		if m := u.fsmSource().LikeliestMachine(); m != nil {
 			advice = m.NativeAdvice()
 		}
 	})

@@ -179,7 +179,7 @@ func (g *generator) guestSettings(p *program) string {
 
 // userPackagePaths returns the import paths of the user's packages, dependencies first.
 func userPackagePaths(code *gosource.Code) (paths []string) {
-	for _, p := range code.Users {
+	for _, p := range code.UserPackages {
 		paths = append(paths, p.ImportPath)
 	}
 	return paths

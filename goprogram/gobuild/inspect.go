@@ -104,7 +104,7 @@ func Inspect(ctx context.Context, dir string, o InspectOptions) (found *Inspecti
 func newInspection(s *source, o InspectOptions, newer *listing) (*Inspection, error) {
 	// The root is the package that was checked last, which may be an external test. The package that it tests is the
 	// first one in the same directory.
-	s.Root = ordered.Find(s.Users, func(p *gosource.Checked) bool { return p.Dir == s.Root.Dir })
+	s.Root = ordered.Find(s.UserPackages, func(p *gosource.Checked) bool { return p.Dir == s.Root.Dir })
 	in := &Inspection{Source: s.fsmSource(), Package: s.Root, source: s,
 		Compiler: &Compiler{settings: s.settings, dir: s.Root.Dir}}
 
@@ -154,7 +154,7 @@ func (in *Inspection) findTestsMachine(o InspectOptions) error {
 	if own == nil {
 		return s.inspectionError("no test file declares func " + raftfsm.Function + "(t testing.TB) raft.FSM")
 	}
-	if failure := catchPanic(func() { in.Creation = in.Source.Created(own, o.DynamicName) }); failure != nil {
+	if failure := catchPanic(func() { in.Creation = in.Source.CreationOf(own, o.DynamicName) }); failure != nil {
 		return s.inspectionError(fmt.Sprintf("%s cannot be analyzed (%v)", raftfsm.Function, failure))
 	}
 	if in.Creation == nil {

@@ -74,7 +74,7 @@ func (in *Inspection) GuessedSettings() error {
 // askForTestFunction returns an error that ends with the outline of lockstepFSM(t).
 func (in *Inspection) askForTestFunction(reason string) error {
 	advice := raftfsm.NativeAdviceFor("machine")
-	if m := in.Source.Likeliest(); m != nil {
+	if m := in.Source.LikeliestMachine(); m != nil {
 		advice = m.NativeAdvice()
 	}
 	return &CreationError{Reason: reason, Advice: advice}

@@ -37,7 +37,7 @@ func (in *Inspection) findModulesMachine(o InspectOptions) error {
 	}
 
 	// Build constraints may give the host other files than the module has, and so another machine.
-	s.fsm = in.Source.Named(m.Type, m.Constructor)
+	s.fsm = in.Source.MachineNamed(m.Type, m.Constructor)
 	if s.fsm == nil || s.fsm.Name() != m.Type || s.fsm.Creation() != m.Creation {
 		return s.inspectionError("the files for this host do not create the machine as " + m.Creation)
 	}
@@ -51,7 +51,7 @@ func (in *Inspection) adapt(args ...string) error {
 		return err
 	}
 	in.Adapter = s.adapter
-	in.Creation = s.fsm.Adapted()
+	in.Creation = s.fsm.AdapterCreation()
 	return nil
 }
 

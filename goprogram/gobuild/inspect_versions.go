@@ -100,7 +100,7 @@ func (m localMarker) addNewerLocals(newer *listing, tested *gosource.Checked) {
 			continue
 		}
 		olderPath := newer.olderPath(l.ImportPath, tested.Listed)
-		own := ordered.Find(m.Users, func(p *gosource.Checked) bool { return p.ImportPath == olderPath })
+		own := ordered.Find(m.UserPackages, func(p *gosource.Checked) bool { return p.ImportPath == olderPath })
 		if l.Dir == newer.root.Dir {
 			own = cmp.Or(own, tested)
 		}

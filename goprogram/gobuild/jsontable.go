@@ -74,7 +74,7 @@ func newNeedsJSON(code *gosource.Code, p *program) bool {
 // they can match.
 func contractSection(code *gosource.Code, p *program) string {
 	sent, received := newDeriver(code), newDeriver(code)
-	received.Writes = true
+	received.ForMarshal = true
 	sent.Table.Methods = map[string]*clientjson.Method{}
 	received.Table.Methods = map[string]*clientjson.Method{}
 	for _, m := range p.methods {
@@ -93,7 +93,7 @@ func contractSection(code *gosource.Code, p *program) string {
 
 	// The table of errors lists each error type like a method with one value.
 	errorShapes := newDeriver(code)
-	errorShapes.Writes = true
+	errorShapes.ForMarshal = true
 	errorShapes.Table.Methods = map[string]*clientjson.Method{}
 	for _, e := range errorTypes(code) {
 		if e.obstacle == "" {

@@ -100,7 +100,7 @@ func (m localMarker) markLocalName(own *gosource.Checked, name string) bool {
 
 // testedBy returns the package of which p is the external test, or nil.
 func testedBy(code *gosource.Code, p *gosource.Checked) *gosource.Checked {
-	return ordered.Find(code.Users, func(other *gosource.Checked) bool {
+	return ordered.Find(code.UserPackages, func(other *gosource.Checked) bool {
 		return other.Dir == p.Dir && other.ImportPath+"_test" == p.ImportPath
 	})
 }

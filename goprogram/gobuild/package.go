@@ -32,8 +32,8 @@ type Package struct {
 	New *types.Func
 	// State is the first result of New, a pointer.
 	State types.Type
-	// Options is set if New is called without its final variadic parameter.
-	Options bool
+	// OmitsOptions is set if New is called without its final variadic parameter.
+	OmitsOptions bool
 	// Methods has the updates, queries and properties, by their names in the module.
 	Methods map[string]*types.Func
 	// Oneofs are the cases of the protobuf oneofs in messages.
@@ -90,13 +90,13 @@ func Open(ctx context.Context, dir string, flags Flags, use func(context.Context
 
 func newPackage(s *source, p *program, did string) *Package {
 	pkg := &Package{Fset: s.Fset, Info: s.Info, ModulePath: s.Root.Module.Path, ModuleDir: s.Root.Module.Dir,
-		New: p.constructor, State: p.state, Options: p.omitsOptions, Methods: map[string]*types.Func{},
+		New: p.constructor, State: p.state, OmitsOptions: p.omitsOptions, Methods: map[string]*types.Func{},
 		Oneofs: s.classifier.oneofs, Candid: did, Snapshot: p.pair.snapshot, Restore: p.pair.restore, Local: p.local,
 		FSM: s.fsm, source: s}
 	for _, m := range p.methods {
 		pkg.Methods[m.name] = m.fn
 	}
-	for _, c := range s.Users {
+	for _, c := range s.UserPackages {
 		pkg.Root = OwnPackage{Dir: c.Dir, Types: c.Types, Files: c.ListedFiles(),
 			InModule: c.Module.Path == pkg.ModulePath}
 		pkg.Own = append(pkg.Own, pkg.Root)

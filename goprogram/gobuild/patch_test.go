@@ -121,8 +121,8 @@ func TestDependenciesArePatched(t *testing.T) {
 				t.Fatal(err)
 			}
 			want := patchWarning("example.com/disk/sys", nil) + "\n" + patchWarning("example.com/disk", []string{"syncDir"})
-			if got := strings.Join(s.warnings, "\n"); got != want || len(s.Users) != 1 {
-				t.Errorf("the user has %d packages, and the warnings are:\n%s", len(s.Users), got)
+			if got := strings.Join(s.warnings, "\n"); got != want || len(s.UserPackages) != 1 {
+				t.Errorf("the user has %d packages, and the warnings are:\n%s", len(s.UserPackages), got)
 			}
 			if !maps.Equal(before, filesIn(t, dir)) {
 				t.Error("the user's module has changed")

@@ -75,7 +75,7 @@ type readerLister struct {
 
 func (l readerLister) readersOf(fields []string) Readers {
 	// The root may be an external test. The package that it tests is the first one in the same directory.
-	l.Root = ordered.Find(l.Users, func(p *gosource.Checked) bool { return p.Dir == l.Root.Dir })
+	l.Root = ordered.Find(l.UserPackages, func(p *gosource.Checked) bool { return p.Dir == l.Root.Dir })
 	finder := reads.NewFinder(l.Code)
 
 	found := Readers{}

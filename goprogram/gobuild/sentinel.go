@@ -22,7 +22,7 @@ var errorInterface = types.Universe.Lookup("error").Type().Underlying().(*types.
 func sentinels(code *gosource.Code) (all []goclient.Sentinel) {
 	// The first error with a label PACKAGE.NAME keeps it, and later ones get their import path. The root goes first.
 	uses := map[string]int{}
-	for _, p := range slices.Backward(code.Users) {
+	for _, p := range slices.Backward(code.UserPackages) {
 		if !code.CanImport(p.ImportPath) {
 			continue
 		}
@@ -63,7 +63,7 @@ type errorType struct {
 
 // errorTypes returns the user's exported error types that the main package can name.
 func errorTypes(code *gosource.Code) (all []errorType) {
-	for _, p := range code.Users {
+	for _, p := range code.UserPackages {
 		if !code.CanImport(p.ImportPath) {
 			continue
 		}

@@ -40,9 +40,9 @@ func isSnapshot(fn *types.Func) bool {
 	results, _ := gotypes.Results(fn)
 	if len(params) == 0 {
 		return len(results) == 1 &&
-			(gotypes.IsByteSlice(results[0]) || gotypes.IsStream(results[0], "Reader", "ReadCloser"))
+			(gotypes.IsByteSlice(results[0]) || gotypes.IsIOType(results[0], "Reader", "ReadCloser"))
 	}
-	return len(params) == 1 && gotypes.IsStream(params[0].Type(), "Writer", "WriteCloser") && isAtMostCount(results)
+	return len(params) == 1 && gotypes.IsIOType(params[0].Type(), "Writer", "WriteCloser") && isAtMostCount(results)
 }
 
 // isRestore reports whether fn takes bytes or a reader.
@@ -54,7 +54,7 @@ func isRestore(fn *types.Func) bool {
 	}
 	t := params[0].Type()
 	return (gotypes.IsByteSlice(t) && len(results) == 0) ||
-		(gotypes.IsStream(t, "Reader", "ReadCloser") && isAtMostCount(results))
+		(gotypes.IsIOType(t, "Reader", "ReadCloser") && isAtMostCount(results))
 }
 
 // isAtMostCount reports whether results is empty, or is a number of bytes.

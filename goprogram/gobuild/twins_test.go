@@ -102,7 +102,10 @@ func TestRedirections(t *testing.T) {
 	m, _ := splitCode(wasm)
 	for _, r := range redirections() {
 		hook, original := m.twinFunction(r.hook), m.twinFunction(r.original)
-		isCalled := slices.ContainsFunc(m.bodies, func(body []byte) bool { return bytes.Contains(body, m.callBytes(hook)) })
+		isCalled := slices.ContainsFunc(m.bodies, func(body []byte) bool {
+			return bytes.Contains(body,
+				m.callBytes(hook))
+		})
 		if !isCalled || bytes.Contains(m.bodies[hook], m.callBytes(original)) {
 			t.Errorf("%s is not in the place of %s", r.hook, r.function)
 		}

@@ -47,7 +47,7 @@ func (s *source) checkState(p *program) *upgrade.Analysis {
 // a saved value in an interface by its name. The list also keeps the linker from removing the methods of a type that
 // only the saved state uses.
 func (g *generator) addTypeLists() {
-	for _, p := range g.Users {
+	for _, p := range g.UserPackages {
 		var list strings.Builder
 		for _, n := range p.DeclaredTypes() {
 			fmt.Fprintf(&list, "(*%s)(nil), ", n.Name())
@@ -70,7 +70,7 @@ func init() { lockstepAddTypes(%s) }
 
 // addMigrations adds a file that lists the migrations, which may be unexported, to each package that has some.
 func (g *generator) addMigrations(migrations []upgrade.Migration) {
-	for _, p := range g.Users {
+	for _, p := range g.UserPackages {
 		var calls strings.Builder
 		generic := map[*types.TypeName]string{} // the switch cases of each generic receiver
 		for _, m := range migrations {
@@ -145,7 +145,7 @@ func init() {
 // addFunctionLists adds a file to each of the user's packages that lists the named functions which the package uses as
 // values. An upgrade saves such a value by its name.
 func (g *generator) addFunctionLists(functions []upgrade.NamedFunction) {
-	for _, p := range g.Users {
+	for _, p := range g.UserPackages {
 		var imports, list strings.Builder
 		names := map[*types.Package]string{p.Types: ""}
 		qualifier := func(other *types.Package) string {
@@ -184,7 +184,7 @@ func init() {
 // addVariableLists adds a file to each of the user's packages that lists its watched package variables. An upgrade
 // checks whether they have changed, since their values are not saved.
 func (g *generator) addVariableLists(variables []upgrade.Variable) {
-	for _, p := range g.Users {
+	for _, p := range g.UserPackages {
 		var list strings.Builder
 		for _, v := range variables {
 			if v.Var.Pkg() == p.Types {

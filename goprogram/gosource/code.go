@@ -19,8 +19,8 @@ type Code struct {
 	Info *types.Info
 	// All has every package of the build, dependencies first.
 	All []*Listed
-	// Users has the user's own packages, the only ones with syntax. Only AddPackage and AddToRoot may change it.
-	Users []*Checked
+	// UserPackages has the user's own packages, the only ones with syntax. Only AddPackage and AddToRoot may change it.
+	UserPackages []*Checked
 	// Root is the package that is being built. It is the last of Users, except on the host, where an external test
 	// package and its imports may follow.
 	Root *Checked
@@ -58,7 +58,7 @@ func (c *Code) AddPackage(l *Listed, files ...*ast.File) error {
 	if err := c.check(p, files); err != nil {
 		return err
 	}
-	c.Users = append(c.Users, p)
+	c.UserPackages = append(c.UserPackages, p)
 	c.Root = p
 	return nil
 }
@@ -133,12 +133,12 @@ func (c *Code) FileAt(pos token.Pos) *ast.File {
 // PackageAt returns the package of the user's that has pos in one of its files, or nil.
 func (c *Code) PackageAt(pos token.Pos) *Checked {
 	file := c.FileAt(pos)
-	return ordered.Find(c.Users, func(p *Checked) bool { return slices.Contains(p.Files, file) })
+	return ordered.Find(c.UserPackages, func(p *Checked) bool { return slices.Contains(p.Files, file) })
 }
 
 // CheckedOf returns the user's package with these types, or nil.
 func (c *Code) CheckedOf(pkg *types.Package) *Checked {
-	return ordered.Find(c.Users, func(p *Checked) bool { return p.Types == pkg })
+	return ordered.Find(c.UserPackages, func(p *Checked) bool { return p.Types == pkg })
 }
 
 // IsGenerated reports whether pos is in a generated file, which the user cannot correct.
@@ -176,7 +176,7 @@ func (c *Code) Qualifier(p *types.Package) string {
 // ConstantsOf returns the constants of type t in its own package and in the user's.
 func (c *Code) ConstantsOf(t *types.Named) []*types.Const {
 	all := gotypes.Constants(t.Obj().Pkg(), t)
-	for _, p := range c.Users {
+	for _, p := range c.UserPackages {
 		if p.Types != t.Obj().Pkg() {
 			all = append(all, gotypes.Constants(p.Types, t)...)
 		}
@@ -186,7 +186,7 @@ func (c *Code) ConstantsOf(t *types.Named) []*types.Const {
 
 // Implementers returns the DeclaredTypes of all Users whose pointers implement i.
 func (c *Code) Implementers(i *types.Interface) (all []*types.TypeName) {
-	for _, p := range c.Users {
+	for _, p := range c.UserPackages {
 		for _, n := range p.DeclaredTypes() {
 			if types.Implements(types.NewPointer(n.Type()), i) {
 				all = append(all, n)

@@ -86,7 +86,7 @@ var entryChecks = []*Check{
 		Headline:    "Apply and ApplyBatch do different things",
 		Sides:       [2]string{"through ApplyBatch", "through Apply"},
 		Advice:      "raft.RecoverCluster calls Apply even where a machine has an ApplyBatch.", AdvisesFailures: true,
-		IfStuck: "Apply hangs or ends the process, so raft.RecoverCluster would too",
+		CaveatIfStuck: "Apply hangs or ends the process, so raft.RecoverCluster would too",
 	},
 	{
 		Name: "live state", Stage: Delivery, AlsoOn: ModuleLogs,
@@ -97,7 +97,7 @@ var entryChecks = []*Check{
 		Traits:  []policy.Fact{policy.Advisory}, // the callers may hold a lock, or run on raft's goroutine
 		Advice: "A caller reads it without the machine's lock while raft applies entries. Return a copy, also of the " +
 			"maps, slices and pointers in it.", AdvisesFailures: true,
-		IfStuck: "the results of getters were not watched, since one has hung or crashed",
+		CaveatIfStuck: "the results of getters were not watched, since one has hung or crashed",
 	},
 }
 
@@ -146,7 +146,7 @@ var NewProcess = &Check{
 	Sides:       [2]string{"in one process", "in another"},
 	Advice: "Each process has its own seeds and start time, and may find a sync.Pool empty. Keep values from " +
 		"package initialization out of the state, and reset all of a pooled value.", AdvisesFailures: true,
-	IfStuck: "no process with other seeds could be tried",
+	CaveatIfStuck: "no process with other seeds could be tried",
 }
 
 // batchCheck returns the check that compares single entries with batches. size returns the length of the batch that

@@ -50,9 +50,10 @@ type Check struct {
 	// Needs, unless it is nil, reports whether a script gives the check something to compare. A shrunk script must
 	// still satisfy it.
 	Needs func(Script) bool
-	// IfStuck, unless it is "", makes the check optional, and is the verdict's caveat if a call does not return. The
-	// job then stops running all checks with that caveat. In any other check, such a call ends the checks of the log.
-	IfStuck string
+	// CaveatIfStuck, unless it is "", makes the check optional, and is the verdict's caveat if a call does not return.
+	// The job then stops running all checks with that caveat. In any other check, such a call ends the checks of the
+	// log.
+	CaveatIfStuck string
 
 	// Reports, unless it is nil, selects the failures that are this check's findings.
 	Reports func(*session.Failure) bool
@@ -79,7 +80,7 @@ const (
 	Determinism Stage = iota
 	// Delivery varies how entries arrive, as in batches or on the leader, and watches their side effects.
 	Delivery
-	// Snapshots takes and restores snapshots. It runs once for each Script.Cut that the search tries.
+	// Snapshots takes and restores snapshots. It runs once for each Script.SnapshotAt that the search tries.
 	Snapshots
 	// Processes comes last, since it replaces the process in which the shared base runs were made.
 	Processes
@@ -131,15 +132,15 @@ type Context struct {
 
 func hasProperties(c Context) bool { return len(c.Invariants)+len(c.AtRest) > 0 }
 
-// IsDue reports whether a log gets the check.
-func (c *Check) IsDue(x Context) bool {
+// AppliesTo reports whether a log gets the check.
+func (c *Check) AppliesTo(x Context) bool {
 	return c.AlsoOn&x.Kind == x.Kind && (c.When == nil || c.When(x))
 }
 
 // Fits reports whether the check has something to compare in a script. A check with Reapplies needs an entry after the
 // cut. Without an entry after a restart, it would also take a snapshot that raft does not take.
 func (c *Check) Fits(s Script) bool {
-	return (c.Needs == nil || c.Needs(s)) && (!c.Reapplies || s.Cut < len(s.Entries))
+	return (c.Needs == nil || c.Needs(s)) && (!c.Reapplies || s.SnapshotAt < len(s.Entries))
 }
 
 // Has reports whether the check has a trait.

@@ -44,7 +44,7 @@ func TestDeclarationsAreComplete(t *testing.T) {
 func TestComparedRunsReadTheStateAtAnyPlaces(t *testing.T) {
 	s := scriptOf("a", "b", "c")
 	for n := range 4 * 4 * 4 {
-		s.Cut, s.Late, s.Lag = n%4, n/4%4, n/16
+		s.SnapshotAt, s.DelayedAt, s.LaggingAt = n%4, n/4%4, n/16
 		for _, c := range All {
 			if c.Other == nil || !c.Fits(s.Clamped()) {
 				continue
@@ -60,9 +60,9 @@ func TestComparedRunsReadTheStateAtAnyPlaces(t *testing.T) {
 
 func TestPlacesMoveWithTheirEntries(t *testing.T) {
 	s := scriptOf("a", "b", "c", "d", "e", "f")
-	s.Lag, s.Cut, s.Late = 1, 3, 5
+	s.LaggingAt, s.SnapshotAt, s.DelayedAt = 1, 3, 5
 	got := s.Without(2, 4)
-	if got.Lag != 1 || got.Cut != 2 || got.Late != 3 || string(got.Entries[2].Data) != "e" {
+	if got.LaggingAt != 1 || got.SnapshotAt != 2 || got.DelayedAt != 3 || string(got.Entries[2].Data) != "e" {
 		t.Errorf("got %+v, want the places 1, 2 and 3 in a, b, e, f", got)
 	}
 	if string(s.Entries[2].Data) != "c" {

@@ -6,16 +6,16 @@ import "github.com/lockstep-raft/lockstep/fsmtest/judge/session"
 type Call string
 
 const (
-	// InStart is the first start, on an empty folder. Script.Late must be 0.
+	// InStart is the first start, on an empty folder. Script.DelayedAt must be 0.
 	InStart Call = "start"
-	// InApply is the delivery of the last entry or batch before Script.Late.
+	// InApply is the delivery of the last entry or batch before Script.DelayedAt.
 	InApply Call = "apply"
-	// InSnapshot is the snapshot at Script.Cut. Unless Script.Lag is 0, a complete snapshot precedes it, whose files
-	// the interrupted snapshot may replace.
+	// InSnapshot is the snapshot at Script.SnapshotAt. Unless Script.LaggingAt is 0, a complete snapshot precedes it,
+	// whose files the interrupted snapshot may replace.
 	InSnapshot Call = "snapshot"
-	// InRestart is a restart at Script.Late, with its Restore.
+	// InRestart is a restart at Script.DelayedAt, with its Restore.
 	InRestart Call = "restart"
-	// InInstall is the Restore of the leader's snapshot into a machine that has applied Script.Lag entries.
+	// InInstall is the Restore of the leader's snapshot into a machine that has applied Script.LaggingAt entries.
 	InInstall Call = "install"
 	// InShutdown is the old version's stop before an upgrade. Fault.At is not used: the kill replaces the cleanups.
 	InShutdown Call = "shutdown"
@@ -39,8 +39,8 @@ type Fault struct {
 	// PageEnd, unless it is 0, selects the page boundary at which the write is cut short, as in session.Interrupt.
 	// Unlike Tears, it applies to any write that crosses the end of a page.
 	PageEnd int
-	// Again, unless it is zero, is the point of a second kill, during the recovery from the first.
-	Again session.Point
+	// SecondKill, unless it is zero, is the point of a second kill, during the recovery from the first.
+	SecondKill session.Point
 	// RestartsLater adds a clean restart at the end of the log, which reads what was appended to a torn file.
 	RestartsLater bool
 }

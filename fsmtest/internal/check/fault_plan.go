@@ -39,7 +39,7 @@ var (
 	}
 )
 
-// TwoRestarts restarts the machine cleanly after Script.Lag entries, and again at the end of the log. The runs of
+// TwoRestarts restarts the machine cleanly after Script.LaggingAt entries, and again at the end of the log. The runs of
 // Plan.Controls do the same, so this check is only for a log in which such a run has failed, and for a saved violation.
 var TwoRestarts = &Check{
 	Name: restart.Name, Accept: accept.Restart, Stage: Snapshots,
@@ -47,7 +47,8 @@ var TwoRestarts = &Check{
 	Other: &Run{Ops: func(s Script) Ops {
 		restartAt := func(n int) Ops { return append(Ops{session.Recover{}}, s.applySilently(0, n)...) }
 		end := len(s.Entries)
-		return s.wholeRun(slices.Concat(s.Apply(0, s.Lag), restartAt(s.Lag), s.Apply(s.Lag, end), restartAt(end)), nil)
+		return s.wholeRun(slices.Concat(s.Apply(0, s.LaggingAt), restartAt(s.LaggingAt), s.Apply(s.LaggingAt, end),
+			restartAt(end)), nil)
 	}},
 	Reports:     func(f *session.Failure) bool { return !f.HasHung() }, // Recover gives a slow start little time
 	Traits:      []policy.Fact{policy.TestsRestore, policy.IgnoresMemory},
@@ -62,8 +63,8 @@ var TwoRestarts = &Check{
 var faultExplanations = append(twinNames(session.InApply), Restore.Name, overwrite.Name, restart.Name,
 	restartWithRestore.Name, RestartWithoutRestore.Name)
 
-// Plan is a Fault, with the facts about one machine that its runs need. The runs take the snapshot at Script.Cut only
-// if a command precedes the cut.
+// Plan is a Fault, with the facts about one machine that its runs need. The runs take the snapshot at Script.SnapshotAt
+// only if a command precedes the cut.
 type Plan struct {
 	Fault
 	// SkipsRestore is set if restarts follow NoSnapshotRestoreOnStart.
@@ -96,7 +97,7 @@ func (p Plan) Check() *Check {
 // Controls returns the control runs, which do the same without the fault. A kill becomes a clean stop, in one run after
 // the interrupted call and in another before it.
 func (p Plan) Controls() []*Run {
-	p.At, p.Again = session.Point{}, session.Point{}
+	p.At, p.SecondKill = session.Point{}, session.Point{}
 	if p.FailsWrite {
 		return []*Run{p.run(session.Observe)}
 	}
@@ -108,9 +109,9 @@ func (p Plan) UntilFault(effect session.Effect) *Run {
 	return watchingFiles(func(s Script) Ops { return p.untilFault(s, effect) })
 }
 
-// EachEntry returns the run that applies a log in batches of a size, without a fault. It lists each batch's changes of
+// EachBatch returns the run that applies a log in batches of a size, without a fault. It lists each batch's changes of
 // files, which are the points at which a fault can strike.
-func EachEntry(size int) *Run {
+func EachBatch(size int) *Run {
 	return watchingFiles(func(s Script) Ops {
 		ops := Ops{session.Open{}}
 		for at := 0; at+size <= len(s.Entries); at += size {
@@ -133,19 +134,19 @@ func watchingFiles(ops func(Script) Ops) *Run {
 	return &Run{Ops: ops, WatchesChanges: true}
 }
 
-func (s Script) hasCommandBeforeCut() bool { return s.nextCommand(0) < s.Cut }
+func (s Script) hasCommandBeforeCut() bool { return s.nextCommand(0) < s.SnapshotAt }
 
 // fits is Check.Needs: it reports whether the script's positions suit the call that the fault interrupts.
 func (p Plan) fits(s Script) bool {
 	switch p.In {
 	case InStart:
-		return s.Late == 0
+		return s.DelayedAt == 0
 	case InApply:
-		return s.Cut < s.Late
+		return s.SnapshotAt < s.DelayedAt
 	case InSnapshot:
-		return s.hasCommandBeforeCut() && s.Late == s.Cut
+		return s.hasCommandBeforeCut() && s.DelayedAt == s.SnapshotAt
 	case InInstall:
-		return s.hasCommandBeforeCut() && s.Late == s.Cut && s.Lag < s.Cut
+		return s.hasCommandBeforeCut() && s.DelayedAt == s.SnapshotAt && s.LaggingAt < s.SnapshotAt
 	case InShutdown:
 		return false
 	}
@@ -159,13 +160,13 @@ func (p Plan) run(effect session.Effect) *Run {
 
 		// After a failed write, the machine keeps running. After a kill it recovers, and an Interrupt without an effect
 		// lists the points for a second kill.
-		if recovery := p.recovery(s, s.Late); p.Again != (session.Point{}) {
-			ops = append(ops, session.Interrupt{Op: recovery, At: p.Again, By: session.Kill}, recovery)
+		if recovery := p.recovery(s, s.DelayedAt); p.SecondKill != (session.Point{}) {
+			ops = append(ops, session.Interrupt{Op: recovery, At: p.SecondKill, By: session.Kill}, recovery)
 		} else if !p.FailsWrite {
 			ops = append(ops, session.Interrupt{Op: recovery})
 		}
 
-		ops = append(ops, s.Apply(s.Late, len(s.Entries))...)
+		ops = append(ops, s.Apply(s.DelayedAt, len(s.Entries))...)
 		if p.RestartsLater {
 			ops = append(ops, p.recovery(s, len(s.Entries)))
 		}
@@ -175,13 +176,14 @@ func (p Plan) run(effect session.Effect) *Run {
 
 // untilFault returns the operations up to the interrupted call, which is the last of them.
 func (p Plan) untilFault(s Script, effect session.Effect) Ops {
-	// upTo applies n entries, with the snapshot at the cut. InSnapshot gets that earlier snapshot only if Lag is set.
+	// upTo applies n entries, with the snapshot at the cut. InSnapshot gets that earlier snapshot only if LaggingAt is
+	// set.
 	upTo := func(n int) Ops {
-		ops := append(Ops{session.Open{}}, s.Apply(0, s.Cut)...)
-		if s.hasCommandBeforeCut() && (p.In != InSnapshot || s.Lag > 0) {
+		ops := append(Ops{session.Open{}}, s.Apply(0, s.SnapshotAt)...)
+		if s.hasCommandBeforeCut() && (p.In != InSnapshot || s.LaggingAt > 0) {
 			ops = append(ops, session.Snapshot{})
 		}
-		return append(ops, s.Apply(s.Cut, n)...)
+		return append(ops, s.Apply(s.SnapshotAt, n)...)
 	}
 
 	var before Ops
@@ -190,14 +192,15 @@ func (p Plan) untilFault(s Script, effect session.Effect) Ops {
 	case InStart:
 		call = session.Open{}
 	case InApply:
-		first := max(s.Cut, s.Late-max(1, p.Batch))
-		before, call = upTo(first), session.Apply{Entries: s.Entries[first:s.Late], At: first}
+		first := max(s.SnapshotAt, s.DelayedAt-max(1, p.Batch))
+		before, call = upTo(first), session.Apply{Entries: s.Entries[first:s.DelayedAt], At: first}
 	case InSnapshot:
-		before, call = upTo(s.Cut), session.Snapshot{}
+		before, call = upTo(s.SnapshotAt), session.Snapshot{}
 	case InRestart:
-		before, call = append(upTo(s.Late), session.Shutdown{}), p.recovery(s, 0)
+		before, call = append(upTo(s.DelayedAt), session.Shutdown{}), p.recovery(s, 0)
 	case InInstall: // raft has stored the snapshot before it calls Restore
-		before, call = slices.Concat(upTo(s.Cut), Ops{session.Open{}}, s.applySilently(0, s.Lag)), session.Restore{}
+		before, call = slices.Concat(upTo(s.SnapshotAt), Ops{session.Open{}}, s.applySilently(0, s.LaggingAt)),
+			session.Restore{}
 	}
 	return append(before, session.Interrupt{Op: call, At: p.At, By: effect, PageEnd: p.PageEnd})
 }
@@ -205,7 +208,7 @@ func (p Plan) untilFault(s Script, effect session.Effect) Ops {
 // recovery returns a restart with n committed entries. After InInstall it restores the snapshot even with SkipsRestore:
 // any server must restore a snapshot whose state its disk has never held.
 func (p Plan) recovery(s Script, n int) session.Recover {
-	op := session.Recover{Log: s.Entries[:n], Cut: s.Cut, SkipsRestore: p.SkipsRestore && p.In != InInstall}
+	op := session.Recover{Log: s.Entries[:n], Cut: s.SnapshotAt, SkipsRestore: p.SkipsRestore && p.In != InInstall}
 	if p.Batch > 0 {
 		op.Batch = defaultBatch
 	}

@@ -19,7 +19,7 @@ var hazardChecks = []*Check{
 		Headline: "removes a live folder when a restart replays the log",
 		Advice: "Any file that your server has put there is lost. Store the index of the last entry and leave the " +
 			"disk alone up to it, or name each folder after the index that creates it.", AdvisesFailures: true,
-		IfStuck: "folders were not watched during a replay, since a call has hung or crashed",
+		CaveatIfStuck: "folders were not watched during a replay, since a call has hung or crashed",
 	},
 }
 

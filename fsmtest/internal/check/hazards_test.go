@@ -22,7 +22,7 @@ import (
 )
 
 func TestHazards(t *testing.T) {
-	script := check.Script{Lag: 1, Cut: 3, Late: 3}
+	script := check.Script{LaggingAt: 1, SnapshotAt: 3, DelayedAt: 3}
 	for i, command := range []string{"create a", "drop a", "create a"} {
 		script.Entries = append(script.Entries, protocol.Entry{Index: uint64(3 + i), Term: 2, Data: []byte(command)})
 	}

@@ -161,7 +161,7 @@ func (h *tracerHost) patterns(t *testing.T, in input) (all []string) {
 		return h.known[in]
 	}
 
-	script := check.Script{Lag: 2, Cut: 3, Late: 4}
+	script := check.Script{LaggingAt: 2, SnapshotAt: 3, DelayedAt: 4}
 	if in.isMix {
 		script.Entries = append(script.Entries, bootstrap)
 	}
@@ -172,7 +172,7 @@ func (h *tracerHost) patterns(t *testing.T, in input) (all []string) {
 	x := check.Context{HasFolder: true, StoresConfiguration: h.variant == configured,
 		SkipsRestore: in.skipsRestore, IsEarly: true}
 	for _, c := range check.All {
-		if c.Other != nil && c.IsDue(x) && c.Fits(script) {
+		if c.Other != nil && c.AppliesTo(x) && c.Fits(script) {
 			all = append(all, h.run(t, c.Other.Ops(script))...)
 		}
 	}

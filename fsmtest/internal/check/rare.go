@@ -23,18 +23,21 @@ var emptySnapshotChecks = slices.Concat(
 
 // rareChecks restore a backup into a machine that is ahead of it, or restore from a reader that fails.
 var rareChecks = []*Check{
-	backupCheck(func(s Script, restore Ops) Ops { return s.snapshotThen(s.Apply(s.Cut, len(s.Entries)), restore) }),
+	backupCheck(func(s Script, restore Ops) Ops {
+		return s.snapshotThen(s.Apply(s.SnapshotAt, len(s.Entries)),
+			restore)
+	}),
 	// Here the later entries are applied again after the Restore. They overwrite their own leftovers, but may read
 	// state that no snapshot shows, such as a stale cache.
 	backupCheck(func(s Script, restore Ops) Ops {
-		return s.snapshotThen(s.applySilently(s.Cut, len(s.Entries)), restore,
-			s.proposedAgain().Apply(s.Cut, len(s.Entries)))
+		return s.snapshotThen(s.applySilently(s.SnapshotAt, len(s.Entries)), restore,
+			s.proposedAgain().Apply(s.SnapshotAt, len(s.Entries)))
 	}),
 	readErrorCheck(0),
 	readErrorCheck(50),
 	{
 		Name: "failed Restore", Accept: accept.FailedRestore, Stage: Snapshots,
-		When: isOccasional, Needs: func(s Script) bool { return s.nextCommand(0) < s.Lag },
+		When: isOccasional, Needs: func(s Script) bool { return s.nextCommand(0) < s.LaggingAt },
 		Base: endsLagging(), Other: endsLagging(session.FailedRead{Percent: 50}),
 		// The leader sends its snapshot again, and a machine may note the error until then.
 		Traits: []policy.Fact{policy.Advisory, policy.IgnoresMemory}, IsOneDefect: true,
@@ -42,7 +45,7 @@ var rareChecks = []*Check{
 		Sides:    [2]string{"before", "after the failure"},
 		Advice: "Raft logs the error, and the node serves this state until another snapshot arrives. " +
 			"Read into new values, and replace the old ones at the end.", AdvisesFailures: true,
-		IfStuck: "the state after a failed Restore could not be read",
+		CaveatIfStuck: "the state after a failed Restore could not be read",
 	},
 }
 
@@ -57,12 +60,12 @@ func emptySnapshot(when func(Context) bool, then ...session.Op) []*Check {
 	plain := Check{
 		Name: "empty snapshot", Accept: accept.EmptySnapshot, Stage: Snapshots,
 		When:  func(c Context) bool { return when(c) && !c.TakesConfigurations() },
-		Needs: func(s Script) bool { return s.nextCommand(0) < s.Cut },
+		Needs: func(s Script) bool { return s.nextCommand(0) < s.SnapshotAt },
 		Base:  Uninterrupted,
 		Other: &Run{Ops: func(s Script) Ops {
 			n := s.nextCommand(0)
-			first := slices.Concat(s.Apply(0, n), Ops{session.RefusableSnapshot{}}, then, s.Apply(n, s.Cut))
-			return s.wholeRun(first, s.Apply(s.Cut, len(s.Entries)))
+			first := slices.Concat(s.Apply(0, n), Ops{session.RefusableSnapshot{}}, then, s.Apply(n, s.SnapshotAt))
+			return s.wholeRun(first, s.Apply(s.SnapshotAt, len(s.Entries)))
 		}},
 		Traits:      []policy.Fact{policy.NeedsBarrier, policy.TestsRestore, policy.MemoryWarns},
 		ExplainedBy: []string{Restore.Name, "snapshot", restart.Name, restartWithRestore.Name},
@@ -71,7 +74,7 @@ func emptySnapshot(when func(Context) bool, then ...session.Op) []*Check {
 		Advice: "Raft can take a snapshot before the first command, if your server calls Barrier or the machine " +
 			"takes configurations. Restore must then accept it, or Snapshot must return an error.",
 		AdvisesFailures: true,
-		IfStuck:         "no snapshot before the first command could be tried",
+		CaveatIfStuck:   "no snapshot before the first command could be tried",
 	}
 
 	configured := plain
@@ -85,8 +88,10 @@ func emptySnapshot(when func(Context) bool, then ...session.Op) []*Check {
 func backupCheck(run func(s Script, restore Ops) Ops) *Check {
 	return &Check{
 		Name: "backup", Accept: accept.Backup, Stage: Snapshots,
-		When:        func(c Context) bool { return c.CallsRestore || isOccasional(c) },
-		Needs:       func(s Script) bool { return s.nextCommand(0) < s.Cut && s.nextCommand(s.Cut) < len(s.Entries) },
+		When: func(c Context) bool { return c.CallsRestore || isOccasional(c) },
+		Needs: func(s Script) bool {
+			return s.nextCommand(0) < s.SnapshotAt && s.nextCommand(s.SnapshotAt) < len(s.Entries)
+		},
 		Base:        &Run{Ops: func(s Script) Ops { return run(s, Ops{session.Open{}, session.Restore{}}) }},
 		Other:       &Run{Ops: func(s Script) Ops { return run(s, Ops{session.Restore{}}) }},
 		Overwrites:  true,
@@ -96,14 +101,14 @@ func backupCheck(run func(s Script, restore Ops) Ops) *Check {
 		Sides:       [2]string{"in a new instance", "in the one that was ahead"},
 		Advice: "Raft.Restore gives an old snapshot to running nodes. " +
 			"If your server calls it, Restore must discard everything that the machine held.", AdvisesFailures: true,
-		IfStuck: "no backup could be restored into a later state",
+		CaveatIfStuck: "no backup could be restored into a later state",
 	}
 }
 
 // proposedAgain gives the entries after the cut indexes, terms and times that follow the end of the log. After
 // Raft.Restore, indexes go on rising: the snapshot and a no-op take one index each.
 func (s Script) proposedAgain() Script {
-	first, last := s.Entries[s.Cut], s.Entries[len(s.Entries)-1]
+	first, last := s.Entries[s.SnapshotAt], s.Entries[len(s.Entries)-1]
 	pause := last.AppendedAt.Sub(first.AppendedAt) + time.Millisecond
 	return s.WithGap(last.Index+3-first.Index, last.Term-first.Term, pause)
 }
@@ -116,25 +121,29 @@ func readErrorCheck(percent int) *Check {
 	}
 	return &Check{
 		Name: "read error", Accept: accept.ReadError, Stage: Snapshots,
-		When: isOccasional, Needs: func(s Script) bool { return s.nextCommand(0) < s.Cut },
+		When: isOccasional, Needs: func(s Script) bool { return s.nextCommand(0) < s.SnapshotAt },
 		Base: intoNew(session.Restore{}), Other: intoNew(session.FailedRead{Percent: percent, ReturnsNil: true}),
 		Traits:   []policy.Fact{policy.TestsRestore, policy.OnlySavedCounts},
 		Headline: "Restore returns nil after a failed read, with another state",
 		Sides:    [2]string{"from the whole snapshot", "after the failed read"},
 		Advice: "Raft then goes on from the snapshot's index. Return each error but io.EOF, also that of " +
 			"Scanner.Err, and the one that Decoder.More hides.", AdvisesFailures: true,
-		IfStuck: "no Restore with a failing read could be tried",
+		CaveatIfStuck: "no Restore with a failing read could be tried",
 	}
 }
 
-// endsLagging returns the run that takes the snapshot at the cut, applies Script.Lag entries to a new machine, and then
-// runs ops on that machine.
+// endsLagging returns the run that takes the snapshot at the cut, applies Script.LaggingAt entries to a new machine,
+// and then runs ops on that machine.
 func endsLagging(ops ...session.Op) *Run {
-	return &Run{Ops: func(s Script) Ops { return s.snapshotThen(Ops{session.Open{}}, s.applySilently(0, s.Lag), ops) }}
+	return &Run{Ops: func(s Script) Ops {
+		return s.snapshotThen(Ops{session.Open{}}, s.applySilently(0, s.LaggingAt),
+			ops)
+	}}
 }
 
 // snapshotThen returns the operations that take the snapshot at the cut, run parts, and only then read the state.
 func (s Script) snapshotThen(parts ...Ops) Ops {
-	return slices.Concat(Ops{session.Open{}}, s.Apply(0, s.Cut), Ops{session.Snapshot{}}, slices.Concat(parts...),
+	return slices.Concat(Ops{session.Open{}}, s.Apply(0, s.SnapshotAt), Ops{session.Snapshot{}},
+		slices.Concat(parts...),
 		Ops{session.CaptureEnd, session.FinalSnapshot{}})
 }

@@ -54,33 +54,36 @@ func AtCut(ops ...session.Op) *Run { return atCutFunc(func(Script) Ops { return 
 // since a machine may refuse a snapshot until then.
 func atCutFunc(ops func(Script) Ops) *Run {
 	return &Run{Ops: func(s Script) Ops {
-		first := s.Apply(0, s.Cut)
-		if s.UpTo(s.Cut).Commands() > 0 {
+		first := s.Apply(0, s.SnapshotAt)
+		if s.UpTo(s.SnapshotAt).Commands() > 0 {
 			first = append(first, ops(s)...)
 		}
-		return s.wholeRun(first, s.Apply(s.Cut, len(s.Entries)))
+		return s.wholeRun(first, s.Apply(s.SnapshotAt, len(s.Entries)))
 	}}
 }
 
-// intoLagging returns the run in which a second machine applies Script.Lag entries, gets the snapshot at the cut
+// intoLagging returns the run in which a second machine applies Script.LaggingAt entries, gets the snapshot at the cut
 // through the operation restore, and continues the log.
 func intoLagging(restore session.Op) *Run {
 	return atCutFunc(func(s Script) Ops {
-		return slices.Concat(Ops{session.Snapshot{}, session.Open{}}, s.applySilently(0, s.Lag), Ops{restore})
+		return slices.Concat(Ops{session.Snapshot{}, session.Open{}}, s.applySilently(0, s.LaggingAt), Ops{restore})
 	})
 }
 
-// restartAfterSnapshot returns the run that takes a snapshot at the cut, applies the entries up to Script.Late, and
-// restarts. It then applies the entries after the cut again, as raft does.
+// restartAfterSnapshot returns the run that takes a snapshot at the cut, applies the entries up to Script.DelayedAt,
+// and restarts. It then applies the entries after the cut again, as raft does.
 func restartAfterSnapshot(restart session.Restart) *Run {
 	return atCutFunc(func(s Script) Ops {
-		return slices.Concat(Ops{session.Snapshot{}}, s.applySilently(s.Cut, s.Late), Ops{restart})
+		return slices.Concat(Ops{session.Snapshot{}}, s.applySilently(s.SnapshotAt, s.DelayedAt), Ops{restart})
 	})
 }
 
 // deliveredBy returns the run in which part delivers the entries before the cut, and then the entries after it.
 func deliveredBy(part func(s Script, from, to int) Ops) *Run {
-	return &Run{Ops: func(s Script) Ops { return s.wholeRun(part(s, 0, s.Cut), part(s, s.Cut, len(s.Entries))) }}
+	return &Run{Ops: func(s Script) Ops {
+		return s.wholeRun(part(s, 0, s.SnapshotAt),
+			part(s, s.SnapshotAt, len(s.Entries)))
+	}}
 }
 
 // inBatches returns the run that delivers batches. size returns the length of the batch that begins at a position.

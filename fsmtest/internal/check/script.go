@@ -9,22 +9,22 @@ import (
 )
 
 // Script is the input of a check: a log, and the positions in it at which runs act. A position is the number of entries
-// that precede it, and 0 <= Lag <= Cut <= Late <= len(Entries).
+// that precede it, and 0 <= LaggingAt <= SnapshotAt <= DelayedAt <= len(Entries).
 type Script struct {
 	Entries []protocol.Entry
-	// Cut is the position at which runs take a snapshot, and first compare their states.
-	Cut int
-	// Late is the position of a delayed Persist, of a restart or of a fault.
-	Late int
-	// Lag is the number of entries that a lagging follower has applied when it gets the snapshot at Cut.
-	Lag int
+	// SnapshotAt is the position at which runs take a snapshot, and first compare their states.
+	SnapshotAt int
+	// DelayedAt is the position of a delayed Persist, of a restart or of a fault.
+	DelayedAt int
+	// LaggingAt is the number of entries that a lagging follower has applied when it gets the snapshot at SnapshotAt.
+	LaggingAt int
 }
 
 // Clamped returns s with its positions moved into their valid ranges.
 func (s Script) Clamped() Script {
-	s.Cut = min(max(0, s.Cut), len(s.Entries))
-	s.Late = min(max(s.Cut, s.Late), len(s.Entries))
-	s.Lag = min(max(0, s.Lag), s.Cut)
+	s.SnapshotAt = min(max(0, s.SnapshotAt), len(s.Entries))
+	s.DelayedAt = min(max(s.SnapshotAt, s.DelayedAt), len(s.Entries))
+	s.LaggingAt = min(max(0, s.LaggingAt), s.SnapshotAt)
 	return s
 }
 
@@ -49,13 +49,13 @@ func (s Script) UpTo(n int) Script {
 func (s Script) Without(from, to int) Script {
 	moved := func(at int) int { return at - min(max(0, at-from), to-from) }
 	return Script{Entries: slices.Concat(s.Entries[:from], s.Entries[to:]),
-		Cut: moved(s.Cut), Late: moved(s.Late), Lag: moved(s.Lag)}
+		SnapshotAt: moved(s.SnapshotAt), DelayedAt: moved(s.DelayedAt), LaggingAt: moved(s.LaggingAt)}
 }
 
 // WithGap returns s with the indexes, terms and times of the entries after its cut raised by the given amounts.
 func (s Script) WithGap(indexes, terms uint64, pause time.Duration) Script {
 	s.Entries = slices.Clone(s.Entries)
-	for i := s.Cut; i < len(s.Entries); i++ {
+	for i := s.SnapshotAt; i < len(s.Entries); i++ {
 		e := &s.Entries[i]
 		e.Index += indexes
 		e.Term += terms

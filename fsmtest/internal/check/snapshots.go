@@ -29,7 +29,7 @@ var snapshotChecks = []*Check{
 	ConcurrentPersist,
 	{
 		Name: "install", Accept: accept.Restore, Stage: Snapshots,
-		Needs: func(s Script) bool { return s.UpTo(s.Lag).Commands() > 0 },
+		Needs: func(s Script) bool { return s.UpTo(s.LaggingAt).Commands() > 0 },
 		Base:  Restored, Other: intoLagging(session.RestoreDuringSnapshot{}), Overwrites: true,
 		Traits:      []policy.Fact{policy.OnlySavedCounts}, // a machine may note that its own snapshot has failed
 		ExplainedBy: []string{Restore.Name, overwrite.Name},
@@ -54,7 +54,7 @@ var snapshotChecks = []*Check{
 	// A leak in Release may only show once a pool has run dry, or a channel that tells the server of each snapshot is
 	// full.
 	failedSnapshots(Check{When: isEarly, Other: AtCut(slices.Repeat(Ops{session.DroppedSnapshot{}}, ManyDrops)...),
-		IfStuck: "many dropped snapshots in a row could not be tried"}),
+		CaveatIfStuck: "many dropped snapshots in a row could not be tried"}),
 }
 
 const snapshotAdvice = "Snapshot, Persist and Release must leave the machine as it is, " +
@@ -77,7 +77,7 @@ var Restore = &Check{
 // overwrite finds a Restore that adds to the machine's state, and does not replace it.
 var overwrite = &Check{
 	Name: "overwrite", Accept: accept.Restore, Stage: Snapshots, AlsoOn: LargeStates, IsBasic: true,
-	Needs: func(s Script) bool { return s.Lag > 0 },
+	Needs: func(s Script) bool { return s.LaggingAt > 0 },
 	Base:  Restored, Other: intoLagging(session.Restore{}), Overwrites: true,
 	Traits:      []policy.Fact{policy.TestsRestore, policy.IntoUsed},
 	ExplainedBy: []string{Restore.Name},
@@ -92,8 +92,8 @@ var ConcurrentPersist = &Check{
 	Name: "meanwhile", Accept: accept.Persist, Stage: Snapshots, AlsoOn: LargeStates, IsBasic: true,
 	Base: Restored, Reapplies: true,
 	Other: atCutFunc(func(s Script) Ops {
-		snapshot := session.SnapshotDuringApply{Before: s.applySilently(s.Cut, s.Late),
-			During: s.applySilently(s.Late, len(s.Entries))}
+		snapshot := session.SnapshotDuringApply{Before: s.applySilently(s.SnapshotAt, s.DelayedAt),
+			During: s.applySilently(s.DelayedAt, len(s.Entries))}
 		return Ops{snapshot, session.Open{}, session.Restore{}}
 	}),
 	Traits:   []policy.Fact{policy.TestsRestore},
@@ -105,9 +105,12 @@ var ConcurrentPersist = &Check{
 // restart finds a machine on disk that applies an entry twice when raft replays the log without a snapshot.
 var restart = &Check{
 	Name: "restart", Accept: accept.Restart, Stage: Snapshots,
-	When:     func(c Context) bool { return c.HasFolder },
-	Base:     Uninterrupted,
-	Other:    atCutFunc(func(s Script) Ops { return append(Ops{session.Restart{}}, s.applySilently(0, s.Cut)...) }),
+	When: func(c Context) bool { return c.HasFolder },
+	Base: Uninterrupted,
+	Other: atCutFunc(func(s Script) Ops {
+		return append(Ops{session.Restart{}},
+			s.applySilently(0, s.SnapshotAt)...)
+	}),
 	Traits:   []policy.Fact{policy.TestsRestore},
 	Headline: "a restart on its own disk leaves the machine different from one that kept running",
 	Sides:    [2]string{"without a restart", "after it"},
@@ -170,18 +173,18 @@ func (c *Check) OtherStart() (other *Check) {
 func propertiesAfter(c *Check) *Check {
 	return &Check{
 		Name: c.Name, Stage: c.Stage, Needs: c.Fits,
-		When:    func(x Context) bool { return hasProperties(x) && c.IsDue(x) },
+		When:    func(x Context) bool { return hasProperties(x) && c.AppliesTo(x) },
 		Base:    &Run{Ops: c.Other.Ops, Properties: AfterEachCall},
 		Reports: (*session.Failure).IsProperty, // c reports any other failure
 	}
 }
 
 // failedSnapshots returns the check that failed or dropped snapshots leave the machine as it is. It takes When, Other
-// and IfStuck from c.
+// and CaveatIfStuck from c.
 func failedSnapshots(c Check) *Check {
 	return &Check{
 		Name: "failed snapshot", Accept: accept.Snapshot, Stage: Snapshots, AlsoOn: ModuleLogs,
-		When: c.When, Base: Uninterrupted, Other: c.Other, IfStuck: c.IfStuck,
+		When: c.When, Base: Uninterrupted, Other: c.Other, CaveatIfStuck: c.CaveatIfStuck,
 		Traits:      []policy.Fact{policy.MemoryWarns}, // a machine may keep the error for its operator
 		ExplainedBy: []string{"snapshot"},
 		Headline:    "a snapshot that fails or is given up changes the machine",

@@ -158,7 +158,7 @@ func typeOf(f check.Fault) faultType {
 		return cuttingKill
 	case f.FailsWrite:
 		return failingWrite
-	case f.Again != session.Point{}:
+	case f.SecondKill != session.Point{}:
 		return secondKill
 	}
 	return faultType(f.In)
@@ -218,8 +218,8 @@ func (p *Pool) AddRecovery(t Trial, points []session.Point) {
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, t.Again = range points {
-		p.add(t, t.Again)
+	for _, t.SecondKill = range points {
+		p.add(t, t.SecondKill)
 	}
 }
 

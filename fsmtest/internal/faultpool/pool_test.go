@@ -28,7 +28,7 @@ func poolOf(inStart, inEntry int) *Pool {
 	p := New(1)
 	p.Add(Trial{Log: log, Script: log.Script, In: check.InStart}, writes(inStart))
 	for at := range log.Entries {
-		s := check.Script{Entries: log.Entries, Late: at + 1}
+		s := check.Script{Entries: log.Entries, DelayedAt: at + 1}
 		p.Add(Trial{Log: log, Script: s, In: check.InApply}, writes(inEntry))
 	}
 	return p
@@ -88,7 +88,7 @@ func TestFailingWritesEnd(t *testing.T) {
 
 // withCuts adds an entry whose write crosses three page ends, of which one is beyond its file.
 func withCuts(p *Pool) *Pool {
-	log := &Log{Kinds: []string{"common"}, Entries: make([]protocol.Entry, 1), Late: 1}
+	log := &Log{Kinds: []string{"common"}, Entries: make([]protocol.Entry, 1), DelayedAt: 1}
 	for range maxCutTries {
 		p.AddCuts(Trial{Log: log, Script: log.Script, In: check.InApply},
 			[]session.LongWrite{{At: writes(1)[0], OnKill: 3, OnFullDisk: 1}})

@@ -12,8 +12,8 @@ const fewEntries, manyEntries = 3, 48
 // Trial is one fault to inject, with the entries before and after it.
 type Trial struct {
 	Log *Log
-	// Script is a prefix of the log. The fault follows its first Script.Late entries, or interrupts the last of them. A
-	// snapshot follows its first Script.Cut entries, if those have a command.
+	// Script is a prefix of the log. The fault follows its first Script.DelayedAt entries, or interrupts the last of
+	// them. A snapshot follows its first Script.SnapshotAt entries, if those have a command.
 	Script check.Script
 	check.Fault
 }
@@ -26,7 +26,7 @@ func (t Trial) kind() string {
 	case t.Batch > 0:
 		return "a batch"
 	}
-	return t.Log.Kinds[t.Script.Late-1]
+	return t.Log.Kinds[t.Script.DelayedAt-1]
 }
 
 func (t Trial) mayFailWrite() bool { return t.In == check.InApply || t.In == check.InInstall }
@@ -44,16 +44,16 @@ func (g *group) complete(t Trial) Trial {
 	}
 
 	// Restore repairs most corruption, so only every third try has a snapshot before the fault.
-	before := t.Script.Late - max(1, t.Batch)
+	before := t.Script.DelayedAt - max(1, t.Batch)
 	if t.In == check.InApply && g.tries%3 == 2 && before > 0 {
-		t.Script.Cut = 1 + g.random.IntN(before)
+		t.Script.SnapshotAt = 1 + g.random.IntN(before)
 	}
 
 	// A trial needs a command. So a fault before the first command is always followed by entries.
 	goesOn := (g.tries+g.tieBreak)%2 == 1
 	further := 0
 	switch {
-	case t.Script.UpTo(t.Script.Late).Commands() == 0, goesOn && g.tries%4 >= 2:
+	case t.Script.UpTo(t.Script.DelayedAt).Commands() == 0, goesOn && g.tries%4 >= 2:
 		further = manyEntries
 	case goesOn:
 		further = fewEntries
@@ -62,6 +62,6 @@ func (g *group) complete(t Trial) Trial {
 
 	// Only a start reads the part that a short write has stored.
 	t.RestartsLater = t.RestartsLater || g.faultType == shortWrite
-	t.Script = t.Script.UpTo(min(t.Script.Late+further, len(t.Script.Entries)))
+	t.Script = t.Script.UpTo(min(t.Script.DelayedAt+further, len(t.Script.Entries)))
 	return t
 }

@@ -20,7 +20,7 @@ const (
 	StatesAgree    Fact = "no difference between states is a violation"
 	Transient      Fact = "later entries remove the difference"
 	Written        Fact = "an entry was seen to write the field"
-	InRow          Fact = "the value has a key or an index, or one side lacks it"
+	InElement      Fact = "the value has a key or an index, or one side lacks it"
 	NamesMember    Fact = "the values name members of the cluster"
 	OnlyFromNew    Fact = "the replay began with a new machine, and its log was searched for a writer"
 	EncodingVaries Fact = "equal states have a known reason to be saved as other bytes"
@@ -40,7 +40,7 @@ var drillFailure = []rule{
 var drillReplays = []rule{
 	{when: facts{Accepted}, then: None},
 	{when: facts{OnlyTimes, StatesAgree}, then: Warning}, // raft returns only the leader's reply
-	{when: facts{NoSnapshots, Provisional}, then: Warning},
+	{when: facts{NoSnapshots, InLevelDB}, then: Warning},
 	{when: facts{NoSnapshots, Scalar}, then: Warning}, // the number may only be a statistic
 	{then: Violation},
 }
@@ -48,7 +48,7 @@ var drillReplays = []rule{
 var drillDivergence = []rule{
 	{when: facts{Transient}, then: Warning}, // Persist may read live state
 	{when: facts{Written}, then: Violation},
-	{when: facts{InRow}, then: Violation},
+	{when: facts{InElement}, then: Violation},
 	{when: facts{NamesMember}, then: Warning}, // a snapshot may name its writer
 	{when: facts{OnlyFromNew}, then: Warning}, // it may be a setting of the server
 	{then: Violation},

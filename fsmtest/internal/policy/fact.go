@@ -69,10 +69,10 @@ const (
 
 // Facts about a difference.
 const (
-	AtCut       Fact = "it shows at the place of the snapshot"
-	InBytes     Fact = "it shows only in the bytes of the last snapshot"
-	InDatabase  Fact = "it lies in a database other than BuntDB"
-	Provisional Fact = "that database is goleveldb, whose rows fail only if a reply or a snapshot shows them"
+	AtCut      Fact = "it shows at the place of the snapshot"
+	InBytes    Fact = "it shows only in the bytes of the last snapshot"
+	InDatabase Fact = "it lies in a database other than BuntDB"
+	InLevelDB  Fact = "that database is goleveldb, whose rows fail only if a reply or a snapshot shows them"
 	// InBuntDB is separate from InDatabase because machines also use BuntDB like a map, for caches. A difference there
 	// is excused wherever the same difference in memory would be.
 	InBuntDB        Fact = "it lies in BuntDB, whose rows have the excuses of memory"

@@ -6,7 +6,7 @@ var table = map[Subject][]rule{
 	Memory: {
 		// A machine may record that it has met a fault, even in its database. It may also retry a failed write as late
 		// as in Close, so a missing write counts only after a clean restart.
-		{when: facts{AfterFault}, unless: facts{InDatabase, Provisional, InBuntDB}, then: None},
+		{when: facts{AfterFault}, unless: facts{InDatabase, InLevelDB, InBuntDB}, then: None},
 		{when: facts{AfterKill}, then: Warning},
 		{when: facts{AfterFailedWrite, RestartsLater}, then: Violation},
 		{when: facts{AfterFailedWrite}, then: None},
@@ -19,7 +19,7 @@ var table = map[Subject][]rule{
 		{when: facts{VariesInit, DiffersWhenNew}, then: None}, // such as a row with the time of the start
 		{when: facts{IgnoresMemory}, then: None},
 		{when: facts{VariesZone, SameInstant}, then: None}, // storing the time is the right thing to do
-		{when: facts{Provisional}, then: Warning},
+		{when: facts{InLevelDB}, then: Warning},
 		{when: facts{OnlySavedCounts, InDatabase}, then: Violation},
 		{when: facts{OnlySavedCounts, InBuntDB, HeldBySnapshots}, then: Violation},
 		{when: facts{OnlySavedCounts, HeldBySnapshots}, then: Deferred},
@@ -47,7 +47,7 @@ var table = map[Subject][]rule{
 		{when: facts{VariesInit}, then: None},
 		{when: facts{IgnoresMemory}, then: None},
 		{when: facts{VariesZone, SameInstant}, then: None},
-		{when: facts{Provisional}, then: Warning},
+		{when: facts{InLevelDB}, then: Warning},
 		{when: facts{IntoNew}, then: Undecided},
 
 		// A metric grows in Restore if that stores entries through the code that counts them. A sum that Restore fails
@@ -68,7 +68,7 @@ var table = map[Subject][]rule{
 	},
 
 	LiveSnapshot: {
-		{when: facts{Provisional}, then: Warning},
+		{when: facts{InLevelDB}, then: Warning},
 		{when: facts{PersistMayLock}, then: Warning},
 		{then: Violation}, // Persist has read the later entries' writes without a lock, which is a data race
 	},
@@ -189,8 +189,8 @@ var table = map[Subject][]rule{
 	},
 
 	Upgrade: {
-		{when: facts{Provisional, Advisory}, then: Warning},
-		{when: facts{Provisional}, unless: facts{FailOnDifferences}, then: Warning},
+		{when: facts{InLevelDB, Advisory}, then: Warning},
+		{when: facts{InLevelDB}, unless: facts{FailOnDifferences}, then: Warning},
 		{when: facts{InRollback, FailOnRollback, UnsetField}, then: Undecided},
 		{when: facts{InRollback, FailOnRollback}, then: Violation},
 		{when: facts{UnsetField}, then: Warning},

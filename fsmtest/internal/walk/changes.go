@@ -66,7 +66,7 @@ func (w *walk) preview(random *rand.Rand) {
 	// Each version creates a machine, replays the log, and reads its state at each capture.
 	const versions = 2
 	w.work += versions * (machineWork + len(w.applied)/replaysPerWork + 2*len(captures))
-	if !w.Preview(Route{Entries: w.applied, Clock: w.Clock}, captures) {
+	if !w.Preview(TimedLog{Entries: w.applied, Clock: w.Clock}, captures) {
 		w.Preview = nil
 	}
 }
@@ -82,6 +82,6 @@ func (f *Frontier) CountDifference(key string) (n int) {
 
 // AddDifference queues a log that ends with a new difference between the versions. It becomes the first suspect, since
 // a difference matters more than a read of the clock.
-func (f *Frontier) AddDifference(log Route) {
+func (f *Frontier) AddDifference(log TimedLog) {
 	f.update(func() { f.suspects = slices.Insert(f.suspects, 0, log) })
 }

@@ -81,13 +81,13 @@ type Config struct {
 }
 
 // Explorer makes the walks of one job. The job calls Explore to walk, Propose to get the next log for the checks, and
-// Earn once it has judged that log.
+// AddCredit once it has judged that log.
 type Explorer struct {
 	Config
 	// Preview, unless it is nil, gets the logs of some finished walks with new commands. captures has the positions of
 	// the entries after which the states of two versions are worth comparing. Once Preview has returned false, it is
 	// not called again.
-	Preview func(log Route, captures map[int]bool) bool
+	Preview func(log TimedLog, captures map[int]bool) bool
 
 	panicRecovery
 	program   *fsmprogram.Program
@@ -171,11 +171,11 @@ func (x *Explorer) shouldWalk() bool {
 	return x.credit > 0 || x.work < initialWork && x.credit > -maxCredit
 }
 
-// Earn credits the walks with three times the duration of a log's checks, which started at began. While goals are
+// AddCredit credits the walks with three times the duration of a log's checks, which started at began. While goals are
 // pending, checks matter more than walks, so the walks get only a quarter of that.
-func (x *Explorer) Earn(began time.Time) {
+func (x *Explorer) AddCredit(began time.Time) {
 	earned := 3 * time.Since(began)
-	if x.Frontier.HasDebts() {
+	if x.Frontier.HasPendingGoals() {
 		earned /= 4
 	}
 	x.credit = min(max(x.credit, -maxCredit)+earned, maxCredit)
@@ -203,7 +203,7 @@ func (x *Explorer) walkSeed(random *rand.Rand) (ok bool) {
 
 	// A stale log is judged whatever code it reaches, since a unit test knows which states matter.
 	if log.IsStale && len(w.applied) > 0 {
-		f.update(func() { f.stale = append(f.stale, Route{Entries: w.applied, Clock: w.Clock}) })
+		f.update(func() { f.stale = append(f.stale, TimedLog{Entries: w.applied, Clock: w.Clock}) })
 		x.walkGenerated(random)
 	}
 	return true
@@ -248,7 +248,7 @@ func (x *Explorer) plan(continues bool, choose func(int, *rand.Rand) *waypoint, 
 	longest, _ := x.Mixer.WalkLimits()
 	if continues {
 		if from := choose(longest, random); from != nil {
-			return walkPlan{Route: from.Route, from: from}
+			return walkPlan{TimedLog: from.TimedLog, from: from}
 		}
 	}
 	if len(x.Inputs.Given) == 0 {
@@ -287,9 +287,9 @@ func (x *Explorer) ordinaryLog(random *rand.Rand) Proposal {
 
 // Extended applies a log and further generated commands, and returns all those entries. If the machine has failed at an
 // entry, that entry is the last.
-func (x *Explorer) Extended(log Route, random *rand.Rand) []entry {
+func (x *Explorer) Extended(log TimedLog, random *rand.Rand) []entry {
 	commands := UsualSteps/2 + random.IntN(UsualSteps)
-	w := x.walk(walkPlan{Route: log, commands: commands, stopsAtPanic: true}, random)
+	w := x.walk(walkPlan{TimedLog: log, commands: commands, stopsAtPanic: true}, random)
 	x.Host.StopIfTainted()
 	return slices.Concat(w.applied, w.failed)
 }

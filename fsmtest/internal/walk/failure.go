@@ -125,7 +125,7 @@ func (w *walk) noteFailure(last []entry) fsmprogram.Effect {
 func (w *walk) proposeFailure(f *session.Failure, last []entry) {
 	isTolerated := f.HasEnded() || f.Is(session.Unreadable, session.Goexit) ||
 		f.Is(session.Panic) && !w.FailOnPanics
-	log := failureLog{Route: Route{Entries: slices.Concat(w.applied, last), Clock: w.Clock},
+	log := failureLog{TimedLog: TimedLog{Entries: slices.Concat(w.applied, last), Clock: w.Clock},
 		isUrgent: f.IsProperty() || !isTolerated, dependsOnLog: f.IsProperty() || f.Response.IsRuntimeError}
 
 	// The frontier judges few logs for each key. A failure that only an earlier panic has caused gets a key of its own,

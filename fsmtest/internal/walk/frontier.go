@@ -54,20 +54,20 @@ type Frontier struct {
 	// seeds has the logs of the corpus and the stale logs that no walk has applied yet.
 	seeds []fsmlog.Log
 	// stale has the stale logs that a walk has applied, and that wait for the checks.
-	stale []Route
+	stale []TimedLog
 	// candidates has the logs that reach pending goals.
 	candidates []*candidate
 	// urgent has the logs that end with a likely violation.
-	urgent []Route
+	urgent []TimedLog
 	// suspects has the logs that end with a new sign of a possible violation: a read of the clock or of random numbers,
 	// a failure that depends on the log, or a difference between versions.
-	suspects []Route
+	suspects []TimedLog
 	// failures has the logs that end with any other new failure, such as a panic that may refuse an entry.
-	failures []Route
+	failures []TimedLog
 	// repeatedFailure has at most one log: the latest that ends with a known failure which depends on the log.
-	repeatedFailure []Route
+	repeatedFailure []TimedLog
 	// repeatedReads has logs that end with a known read of the clock or of random numbers, in another state.
-	repeatedReads []Route
+	repeatedReads []TimedLog
 	// seenCounts has the number of times that each read, failure and difference has been seen, by its key.
 	seenCounts map[string]int
 
@@ -107,14 +107,14 @@ type goalHit struct {
 
 // candidate is the log of a walk that has reached pending goals.
 type candidate struct {
-	Route
+	TimedLog
 	// pending has the goals that were pending during the walk, in the order in which the log reaches them.
 	pending []goalHit
 }
 
 // failureLog is a log whose walk has ended with a failure.
 type failureLog struct {
-	Route
+	TimedLog
 	// isUrgent is set if the failure is likely a violation.
 	isUrgent bool
 	// dependsOnLog is set if the earlier entries may decide whether the failure is a violation, as for a runtime error.
@@ -205,7 +205,7 @@ func (f *Frontier) addWalk(w *walk) {
 
 // addReads queues a log if its last entry, of the given kinds, has read the clock or random numbers at a new site. The
 // log ends at the read, since a later entry may overwrite the value that was stored.
-func (f *Frontier) addReads(log Route, sites []protocol.Site, kinds []int) {
+func (f *Frontier) addReads(log TimedLog, sites []protocol.Site, kinds []int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	isNew, isDue := false, false
@@ -240,13 +240,13 @@ func (f *Frontier) addFailure(key string, log failureLog) {
 	// caused it.
 	switch n := f.seenCounts[key]; {
 	case log.isUrgent && (n == 1 || n == 4 || n == 16 || n == 64):
-		f.urgent = append(f.urgent, log.Route)
+		f.urgent = append(f.urgent, log.TimedLog)
 	case n == 1 && log.dependsOnLog:
-		f.suspects = append(f.suspects, log.Route)
+		f.suspects = append(f.suspects, log.TimedLog)
 	case n == 1:
-		f.failures = append(f.failures, log.Route)
+		f.failures = append(f.failures, log.TimedLog)
 	case log.dependsOnLog && len(log.Entries) <= fsmlog.LongestMix:
-		f.repeatedFailure = []Route{log.Route}
+		f.repeatedFailure = []TimedLog{log.TimedLog}
 	}
 }
 
@@ -274,8 +274,8 @@ func (f *Frontier) HasUrgent() (has bool) {
 	return has
 }
 
-// HasDebts reports whether a candidate reaches a goal that is still pending. It drops the other candidates.
-func (f *Frontier) HasDebts() bool {
+// HasPendingGoals reports whether a candidate reaches a goal that is still pending. It drops the other candidates.
+func (f *Frontier) HasPendingGoals() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.candidates = slices.DeleteFunc(f.candidates, func(c *candidate) bool {
@@ -287,7 +287,7 @@ func (f *Frontier) HasDebts() bool {
 // HasLogs reports whether there is something to judge without a generator.
 func (f *Frontier) HasLogs() (has bool) {
 	f.update(func() { has = len(f.seeds)+len(f.stale)+len(f.suspects)+len(f.failures) > 0 })
-	return has || f.HasDebts()
+	return has || f.HasPendingGoals()
 }
 
 // HasUnchecked reports whether any of the goals has not been through every check. onlyKinds ignores the blocks.
@@ -302,9 +302,9 @@ func (f *Frontier) HasUnchecked(goals map[int]bool, onlyKinds bool) bool {
 	return false
 }
 
-// Settle records that a log which reaches the goals has been judged at depth d. It reports whether no recorded or saved
-// log reaches one of them. The caller must then add this log to the corpus.
-func (f *Frontier) Settle(goals map[int]bool, d Depth) (isUnsaved bool) {
+// MarkJudged records that a log which reaches the goals has been judged at depth d. It reports whether no recorded or
+// saved log reaches one of them. The caller must then add this log to the corpus.
+func (f *Frontier) MarkJudged(goals map[int]bool, d Depth) (isUnsaved bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for n := range goals {

@@ -13,7 +13,7 @@ func smallFrontier() *Frontier {
 	return NewFrontier(&fsmprogram.Program{Blocks: []fsmprogram.Block{{Statements: 3}}, Kinds: []string{"put"}})
 }
 
-var onePut = Route{Entries: []entry{{Index: 1, Data: []byte("put")}}}
+var onePut = TimedLog{Entries: []entry{{Index: 1, Data: []byte("put")}}}
 
 func TestAReadOfTheClockOutlivesTheBudget(t *testing.T) {
 	f := smallFrontier()
@@ -23,7 +23,7 @@ func TestAReadOfTheClockOutlivesTheBudget(t *testing.T) {
 		t.Fatal("the read can be promoted, though a job has it")
 	}
 
-	f.GiveBack(cut)
+	f.Requeue(cut)
 	if f.Caveats() == nil {
 		t.Error("the verdict would not mention the read")
 	}
@@ -39,7 +39,7 @@ func TestAKindIsOwedUntilItsLogsAreLostTooOften(t *testing.T) {
 	f := smallFrontier()
 	for misses := range maxMisses + 1 {
 		f.addWalk(&walk{kept: onePut.Entries, pending: []goalHit{{goal: f.firstKind}}})
-		if got := f.OwesKind(); got != (misses < maxMisses) {
+		if got := f.HasPendingKind(); got != (misses < maxMisses) {
 			t.Fatalf("after %d lost logs, the kind is owed: %t", misses, got)
 		}
 
@@ -53,14 +53,15 @@ func TestASlowMachineMeetsTheBasicChecksFirst(t *testing.T) {
 	f.addWalk(&walk{kept: onePut.Entries, pending: []goalHit{{goal: 0}}})
 	for _, want := range []Depth{BasicChecks, AllChecks} {
 		p, _ := f.propose(true, false)
-		if p.Depth != want || p.Scripts(rand.New(rand.NewPCG(1, 1)))[0].Cut != 1 {
+		if p.Depth != want || p.Scripts(rand.New(rand.NewPCG(1, 1)))[0].SnapshotAt != 1 {
 			t.Fatalf("got %+v, want the depth %d and a snapshot after the goal", p, want)
 		}
 
-		f.Settle(map[int]bool{0: true}, p.Depth)
+		f.MarkJudged(map[int]bool{0: true}, p.Depth)
 		isPending := want == BasicChecks
-		if f.HasDebts() != isPending || (f.Caveats() != nil) != isPending {
-			t.Errorf("after the depth %d, there are debts: %t, with the caveats %q", want, f.HasDebts(), f.Caveats())
+		if f.HasPendingGoals() != isPending || (f.Caveats() != nil) != isPending {
+			t.Errorf("after the depth %d, there are debts: %t, with the caveats %q", want, f.HasPendingGoals(),
+				f.Caveats())
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 // Proposal is the log of a walk that a job is to judge, with the reason for which it was chosen.
 type Proposal struct {
-	Route
+	TimedLog
 	// from is the position of the first entry that makes the log worth judging. One snapshot precedes that entry.
 	from int
 	// to is the position after the last such entry. Another snapshot is taken there.
@@ -24,7 +24,7 @@ type Proposal struct {
 	// IsFailure is set if the log ends with a failure that is not expected to be a violation.
 	IsFailure bool
 	// queue is the frontier's queue from which the log was taken, or nil.
-	queue *[]Route
+	queue *[]TimedLog
 	// claims has the pending goals that the log should reach. No other job is given them at this depth meanwhile.
 	claims []goalHit
 	// candidate is the candidate that the log is a prefix of, or nil if there are no claims.
@@ -44,18 +44,19 @@ func (p Proposal) Scripts(random *rand.Rand) []check.Script {
 	after := fsmlog.SnapshotAt(p.Entries, p.to, random)
 	// A follower that lags by one entry still has the data that this entry removes.
 	if p.claims == nil && p.to > 1 && random.IntN(2) == 0 {
-		after.Lag = p.to - 1
+		after.LaggingAt = p.to - 1
 	}
 
 	before := fsmlog.SnapshotAt(p.Entries, p.from, random)
-	for before.Cut < p.to && before.UpTo(before.Cut).Commands() == 0 { // a snapshot needs a command before it
-		before.Cut++
+	for before.SnapshotAt < p.to &&
+		before.UpTo(before.SnapshotAt).Commands() == 0 { // a snapshot needs a command before it
+		before.SnapshotAt++
 	}
-	if before.Cut == p.to {
+	if before.SnapshotAt == p.to {
 		return []check.Script{after}
 	}
 
-	before.Late = p.to
+	before.DelayedAt = p.to
 	return []check.Script{after, before}
 }
 
@@ -74,12 +75,12 @@ func (f *Frontier) propose(isSlow, needsKinds bool) (p Proposal, ok bool) {
 	}
 
 	// Both functions set p, and report whether they have found a log.
-	takeFrom := func(queue *[]Route, d Depth) bool {
+	takeFrom := func(queue *[]TimedLog, d Depth) bool {
 		if len(*queue) == 0 {
 			return false
 		}
 		n := len((*queue)[0].Entries)
-		p = Proposal{Route: (*queue)[0], from: max(0, n-1), to: n, Depth: d, queue: queue,
+		p = Proposal{TimedLog: (*queue)[0], from: max(0, n-1), to: n, Depth: d, queue: queue,
 			IsUrgent: queue == &f.urgent, IsFailure: queue == &f.failures}
 		*queue = slices.Delete(*queue, 0, 1)
 		return true
@@ -108,16 +109,16 @@ func (f *Frontier) propose(isSlow, needsKinds bool) (p Proposal, ok bool) {
 	return p, true
 }
 
-// GiveBack returns a log to its queue after the end of the search has cut its checks short, so that the verdict can
+// Requeue returns a log to its queue after the end of the search has cut its checks short, so that the verdict can
 // count it.
-func (f *Frontier) GiveBack(p Proposal) {
+func (f *Frontier) Requeue(p Proposal) {
 	if p.queue != nil {
-		f.update(func() { *p.queue = slices.Insert(*p.queue, 0, p.Route) })
+		f.update(func() { *p.queue = slices.Insert(*p.queue, 0, p.TimedLog) })
 	}
 }
 
-// OwesKind reports whether a kind of command has succeeded in a candidate, but in no log that a job has taken.
-func (f *Frontier) OwesKind() bool {
+// HasPendingKind reports whether a kind of command has succeeded in a candidate, but in no log that a job has taken.
+func (f *Frontier) HasPendingKind() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	isNew := func(r goalHit) bool { return r.goal >= f.firstKind && f.goals[r.goal].claimed == NoChecks }
@@ -150,7 +151,7 @@ func (f *Frontier) claim(d Depth, isSlow bool) (best Proposal) {
 			}
 			if yield := float64(gain) / float64(fixedCost+r.at); yield > bestYield {
 				bestYield = yield
-				best = Proposal{Route: c.Route, from: pending[0].at, to: r.at + 1, Depth: d,
+				best = Proposal{TimedLog: c.TimedLog, from: pending[0].at, to: r.at + 1, Depth: d,
 					claims: pending[:i+1], candidate: c}
 			}
 		}

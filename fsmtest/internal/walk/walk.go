@@ -29,16 +29,16 @@ const (
 
 type entry = protocol.Entry
 
-// Route is a log, with the time at which its machine starts.
-type Route struct {
+// TimedLog is a log, with the time at which its machine starts.
+type TimedLog struct {
 	Entries []entry
 	Clock   time.Time
 }
 
 // walkPlan describes a walk.
 type walkPlan struct {
-	// Route is the prefix, which the walk applies before it adds commands.
-	Route
+	// TimedLog is the prefix, which the walk applies before it adds commands.
+	TimedLog
 	// from is the waypoint whose log is the prefix, or nil.
 	from *waypoint
 	// commands is the number of commands that the walk adds.
@@ -273,7 +273,7 @@ func (w *walk) noteReturned(e entry, reply session.Reply) {
 	w.paths = append(w.paths, path)
 	w.repeats[path]++
 
-	log := Route{Entries: slices.Clip(w.kept), Clock: w.Clock}
+	log := TimedLog{Entries: slices.Clip(w.kept), Clock: w.Clock}
 	frontier.addReads(log, w.session.Sites[session.InApply], w.program.KindsOf(e, reply.Kinds))
 	if p := frontier.addWaypoint(log, w.paths, w.repeats[path], goals); p != nil {
 		p.positions.Store(w.generator, w.generator.Position())

@@ -26,7 +26,7 @@ const (
 // waypoint is a log whose last entry has taken a new path, or a known path more often or much sooner than any log
 // before. A path also gets a few waypoints with other histories, since its first may be a special case.
 type waypoint struct {
-	Route
+	TimedLog
 	// paths has the path of each successful command.
 	paths []uint64
 	// goals has the goals of the last command.
@@ -64,7 +64,7 @@ type waypoints struct {
 // addWaypoint counts the path of a log's last command, and makes the log a waypoint if it is worth continuing.
 // Otherwise it returns nil. times is the number of occurrences of that path in paths, and goals has the last command's
 // goals.
-func (f *Frontier) addWaypoint(log Route, paths []uint64, times int, goals []int) *waypoint {
+func (f *Frontier) addWaypoint(log TimedLog, paths []uint64, times int, goals []int) *waypoint {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.featureLengths) == maxFeatures {
@@ -86,7 +86,7 @@ func (f *Frontier) addWaypoint(log Route, paths []uint64, times int, goals []int
 		return nil
 	}
 
-	p := &waypoint{Route: log, paths: slices.Clip(paths), goals: goals}
+	p := &waypoint{TimedLog: log, paths: slices.Clip(paths), goals: goals}
 	if len(f.points) == maxWaypoints {
 		n := int(feature % maxWaypoints)
 		f.points = slices.Delete(f.points, n, n+1)

@@ -24,7 +24,7 @@ import (
 // findBlocks sets b.Sources, and the Blocks and Fingerprints of b.Program, and returns the probes of the blocks.
 // Dependencies get the first numbers, so that an edit does not renumber and recompile the packages below it.
 func (b *Built) findBlocks(o *overlay) insertions {
-	code, hasWorkers := o.BelowApply()
+	code, hasWorkers := o.ReachableFromApply()
 	if hasWorkers && b.options.reportsCoverage() {
 		// The coverage includes the goroutine's code, which would suggest that its variables were compared.
 		b.Caveats = append(b.Caveats,
@@ -34,7 +34,7 @@ func (b *Built) findBlocks(o *overlay) insertions {
 	d := newDivider(o.Source.Code, code, o.Position)
 	var sources []gobuild.File
 
-	for _, p := range o.Source.Users {
+	for _, p := range o.Source.UserPackages {
 		for _, file := range p.Files {
 			name := o.Position(file.Name.Pos()).Filename
 			if !d.files[name] || o.Source.IsTest(file.Pos()) {

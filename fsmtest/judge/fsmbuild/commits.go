@@ -30,14 +30,14 @@ var (
 // addCommitProbes adds a probe before each call that may commit to Badger. It must run after findKinds: at one
 // position, the probe of a kind is a statement, and must precede the expression that a commit's probe opens.
 func (o *overlay) addCommitProbes() {
-	if !slices.ContainsFunc(o.Source.Users, func(p *gosource.Checked) bool {
+	if !slices.ContainsFunc(o.Source.UserPackages, func(p *gosource.Checked) bool {
 		return slices.ContainsFunc(p.Types.Imports(), reachesBadger)
 	}) {
 		return
 	}
 
 	isUsers := func(pkg *types.Package) bool { return o.Source.CheckedOf(pkg) != nil }
-	for _, p := range o.Source.Users {
+	for _, p := range o.Source.UserPackages {
 		for _, file := range p.Files {
 			header := o.Position(file.Name.End())
 			if _, err := o.Compiler.ReadFile(header.Filename); err != nil || o.Source.IsTest(file.Pos()) {

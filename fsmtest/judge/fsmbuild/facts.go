@@ -84,7 +84,7 @@ func (b *Built) findKinds(o *overlay) {
 	entries, isComplete := b.findFormat(o)
 
 	var branches, widest []raftfsm.Branch
-	o.Try("the kinds of command", func() { branches, widest = o.Kinds(), o.WidestChoice() })
+	o.Try("the kinds of command", func() { branches, widest = o.Kinds(), o.LargestDispatch() })
 	for i, branch := range branches {
 		b.Program.Kinds = append(b.Program.Kinds, shortName(branch.Name))
 		o.addKindProbe(branch.Body[0].Pos(), i)

@@ -73,7 +73,7 @@ func (o *overlay) addGlue() error {
 	}
 
 	// The judge selects its test by name, so a test of the user's with the same name is renamed.
-	for _, p := range o.Source.Users {
+	for _, p := range o.Source.UserPackages {
 		if own := p.Types.Scope().Lookup(protocol.Test); own != nil && o.Source.IsTest(own.Pos()) {
 			for _, id := range append(slices.Clone(o.Source.References(own)), o.Source.Definition(own)) {
 				o.renames.add(o.Position(id.End()), "_")
@@ -186,7 +186,7 @@ func (o *overlay) setupFields() string {
 // modulesOf returns the user's modules in the build. A vendored module has no directory of its own, so that is derived
 // from a package's.
 func modulesOf(in *gobuild.Inspection) (modules []sources.Module) {
-	for _, p := range in.Source.Users {
+	for _, p := range in.Source.UserPackages {
 		dir := p.Module.Dir
 		if dir == "" {
 			dir = strings.TrimSuffix(p.Dir, filepath.FromSlash(strings.TrimPrefix(p.ImportPath, p.Module.Path)))

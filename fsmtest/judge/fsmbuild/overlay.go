@@ -108,7 +108,7 @@ func (o *overlay) finish() (map[string][]byte, error) {
 		return nil, err
 	}
 
-	for _, p := range o.Source.Users {
+	for _, p := range o.Source.UserPackages {
 		body := strings.Join(o.inits[p], "\n")
 		if body == "" {
 			continue

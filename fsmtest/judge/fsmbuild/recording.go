@@ -30,7 +30,7 @@ type Recording struct {
 	Tests int
 	// Problems are clauses for the verdict about entries that may be missing.
 	Problems []string
-	// NeedsRefresh is set by KeptTests if the search may not pass before RefreshTests has run. All logs are then in
+	// NeedsRefresh is set by CachedTests if the search may not pass before RefreshTests has run. All logs are then in
 	// Stale.
 	NeedsRefresh bool
 	// Failure says how the command of RecordCommand has failed, or is nil.
@@ -70,9 +70,9 @@ func (b *Built) RecordTests(ctx context.Context, o RecordOptions) (*Recording, e
 	return b.collectRecording(ctx, func(s *record.Suite) (*record.Applied, error) { return s.Record(ctx, o) })
 }
 
-// KeptTests returns the logs of the tests of RecordTests from the user's cache, or nil if they were never recorded.
-func (b *Built) KeptTests(ctx context.Context) (*Recording, error) {
-	return b.collectRecording(ctx, func(s *record.Suite) (*record.Applied, error) { return s.Kept(), nil })
+// CachedTests returns the logs of the tests of RecordTests from the user's cache, or nil if they were never recorded.
+func (b *Built) CachedTests(ctx context.Context) (*Recording, error) {
+	return b.collectRecording(ctx, func(s *record.Suite) (*record.Applied, error) { return s.Cached(), nil })
 }
 
 // RefreshTests is RecordTests during a search. It adds the cached logs of the tests that the limits in o leave out.
@@ -81,7 +81,7 @@ func (b *Built) RefreshTests(ctx context.Context, o RecordOptions) (*Recording, 
 }
 
 // RecordLateTests runs the tests that the limits of a recording have left out, until ctx ends. It caches their logs for
-// a later call of KeptTests.
+// a later call of CachedTests.
 func (b *Built) RecordLateTests(ctx context.Context) {
 	for _, dir := range []string{b.applyDir, b.Program.Dir} {
 		if s := b.suites[dir]; s.Suite != nil {

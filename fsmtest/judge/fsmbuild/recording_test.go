@@ -44,7 +44,7 @@ func TestWritingTestsAreRecordedAndKept(t *testing.T) {
 		t.Fatal(err)
 	}
 	clear(b.suites)
-	r, err = b.KeptTests(t.Context())
+	r, err = b.CachedTests(t.Context())
 	check(t, fmt.Sprint(logsOf(t, r, err), len(r.Stale), r.Stale[0].IsStale, r.NeedsRefresh), "[] 4 true true")
 
 	r, err = b.RefreshTests(t.Context(), RecordOptions{})

@@ -181,7 +181,7 @@ func (s *serverAnalysis) nearestPackages(isWrapper func(path string) bool) []str
 // to another machine, and the imports that lead to one.
 func (s *serverAnalysis) relatedPackages(toOther map[string]int) []string {
 	var roots []string
-	for _, p := range s.in.Source.Users {
+	for _, p := range s.in.Source.UserPackages {
 		roots = append(roots, p.ImportPath)
 	}
 	for path, distance := range s.testedDistance {

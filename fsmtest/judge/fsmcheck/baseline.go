@@ -56,7 +56,7 @@ func (b *baseline) savesMemory() bool {
 
 // hasData reports whether a state differs from that of a new machine in more than counters.
 func (b *baseline) hasData(state *image.Image) bool {
-	isData := func(d image.Difference) bool { return !b.noise.has(d) && !d.Scalar && !d.Provisional }
+	isData := func(d image.Difference) bool { return !b.noise.has(d) && !d.Scalar && !d.InLevelDB }
 	return slices.ContainsFunc(image.Distinct(b.emptyState.Image, state), isData)
 }
 

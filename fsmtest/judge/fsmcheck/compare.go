@@ -189,8 +189,8 @@ func (c *comparison) add(subject policy.Subject, at comparedPart, area string, d
 		policy.InDatabase: d.IsData(),
 		policy.Scalar:     d.Scalar,
 	}, evidence{
-		policy.Provisional:     func() bool { return d.Provisional },
-		policy.InBuntDB:        func() bool { return d.Resident },
+		policy.InLevelDB:       func() bool { return d.InLevelDB },
+		policy.InBuntDB:        func() bool { return d.InBuntDB },
 		policy.Grew:            func() bool { return hasGrown(d) },
 		policy.SameInstant:     func() bool { return IsOneInstant(d) },
 		policy.DiffersWhenNew:  func() bool { return at != inReplies && c.differsWhenNew(d) },
@@ -260,7 +260,7 @@ func (c *comparison) compareMemory(at comparedPart, a, b *image.Image) {
 		return
 	}
 	for _, d := range image.Distinct(a, b) {
-		if d.Provisional && c.mayHaveStaleBatch() {
+		if d.InLevelDB && c.mayHaveStaleBatch() {
 			continue
 		}
 
@@ -274,7 +274,7 @@ func (c *comparison) compareMemory(at comparedPart, a, b *image.Image) {
 		}
 
 		isSuspect := slices.ContainsFunc(c.suspects, func(f *finding) bool { return areNested(f.area, areaOf(d)) })
-		c.memoryDiffers = c.memoryDiffers || (!d.Provisional && !isSuspect)
+		c.memoryDiffers = c.memoryDiffers || (!d.InLevelDB && !isSuspect)
 	}
 }
 

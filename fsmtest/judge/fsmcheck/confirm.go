@@ -351,7 +351,7 @@ func (j *judge) explainUnconfirmed(f *finding) {
 // that.
 func (j *judge) checkSyncPools(f *finding) {
 	c := check.NewProcess
-	if j.isolated || j.isStuck(c.IfStuck) || j.options.AfterModule || f.severity <= policy.Warning {
+	if j.isolated || j.isStuck(c.CaveatIfStuck) || j.options.AfterModule || f.severity <= policy.Warning {
 		return
 	}
 

@@ -56,7 +56,7 @@ const consequenceTries = 2
 // seekConsequence runs a check of snapshots on further scripts, if its other run had a field difference. run is that
 // other run, or nil.
 func (j *judge) seekConsequence(c *check.Check, s script, run *runResult) {
-	isShortRestore := run != nil && c.Stage == check.Snapshots && s.Cut <= fsmlog.LongestMix
+	isShortRestore := run != nil && c.Stage == check.Snapshots && s.SnapshotAt <= fsmlog.LongestMix
 	if !isShortRestore || j.isDone() || !j.ledger.maySeek(run.suspects) {
 		return
 	}
@@ -77,7 +77,7 @@ func (j *judge) seekConsequence(c *check.Check, s script, run *runResult) {
 // revealingScripts returns the scripts in which a difference at the cut of s is likeliest to have a consequence.
 func revealingScripts(c *check.Check, s script) []script {
 	// The entries that have written a field often read it too, so apply them again after the snapshot.
-	twice := s.UpTo(s.Cut)
+	twice := s.UpTo(s.SnapshotAt)
 	for _, e := range twice.Entries {
 		twice.Entries = fsmlog.AppendAgain(twice.Entries, e, time.Millisecond)
 	}

@@ -68,7 +68,7 @@ func (s *search) nextJob() (j job, ok bool) {
 func (s *search) state() schedule.State {
 	state := schedule.State{Progress: s.progress(), Ready: map[schedule.Source]bool{},
 		AwaitsRecording: s.given.awaitsRecording, NeedsKinds: s.generated.needsKinds(),
-		HasLikelyViolation: s.frontier.HasUrgent(), HasUncheckedCode: s.frontier.HasDebts()}
+		HasLikelyViolation: s.frontier.HasUrgent(), HasUncheckedCode: s.frontier.HasPendingGoals()}
 	for name, source := range s.sources.all {
 		state.Ready[name] = source.isReady()
 	}
@@ -133,7 +133,7 @@ func (s *search) recordCoverage(j job, judged script, run *runResult) {
 	if run.covers {
 		s.frontier.Release(j.proposal, goals)
 	}
-	if isUnsaved := s.frontier.Settle(goals, j.depth); !isUnsaved || j.source == schedule.Given {
+	if isUnsaved := s.frontier.MarkJudged(goals, j.depth); !isUnsaved || j.source == schedule.Given {
 		return
 	}
 
@@ -197,7 +197,7 @@ func (s *search) recordLostLog(j job, a *abandonment) {
 
 // recordUnfinishedLog records a log whose checks the end of the search has interrupted.
 func (s *search) recordUnfinishedLog(j job) {
-	s.frontier.GiveBack(j.proposal)
+	s.frontier.Requeue(j.proposal)
 	if j.source == schedule.Given {
 		s.update(func() { s.given.unfinished++ })
 	}

@@ -37,8 +37,8 @@ func (c *comparison) isHeldBySnapshots(d image.Difference) bool {
 
 	// Save and restore the prefixes of 1, 2, 4 and more entries, once for all fields.
 	if s := c.script; c.roundTrips == nil {
-		for n := 1; n < 2*s.Cut && n <= fsmlog.LongestMix; n *= 2 {
-			beginning := fsmlog.Placed(s.Entries[:min(n, s.Cut)], fsmlog.Places{Snapshot: n})
+		for n := 1; n < 2*s.SnapshotAt && n <= fsmlog.LongestMix; n *= 2 {
+			beginning := fsmlog.Placed(s.Entries[:min(n, s.SnapshotAt)], fsmlog.Places{Snapshot: n})
 			if beginning.Commands() > 0 { // or it has no snapshot
 				c.roundTrips = append(c.roundTrips, roundTrip{original: c.play(beginning, check.Uninterrupted).Cut,
 					restored: c.play(beginning, check.Restore.Other).Cut})
@@ -114,7 +114,7 @@ func (rn *runner) worksOnSomeData(s script) bool {
 	for n := 1; n < 2*len(s.Entries) && n <= fsmlog.LongestMix && !rn.isAbandoned(); n *= 2 {
 		beginning := fsmlog.Placed(s.Entries[:min(n, len(s.Entries))], fsmlog.Places{Snapshot: n})
 		run := rn.play(beginning, roundTrip)
-		last := beginning.Cut - 1
+		last := beginning.SnapshotAt - 1
 		if rn.clearAbandoned() || run.Final == nil {
 			continue
 		}

@@ -237,25 +237,25 @@ func (in injector) listPoints(log *faultpool.Log, s script) {
 		in.listRepeated(log, journals)
 	}
 
-	if s.UpTo(s.Cut).Commands() == 0 {
-		s.Cut = len(s.Entries)
+	if s.UpTo(s.SnapshotAt).Commands() == 0 {
+		s.SnapshotAt = len(s.Entries)
 	}
 
 	// The second snapshot has another before it, whose files it may replace. The second restart has no snapshot, since
 	// Restore would repair what a start has lost.
 	in.listCall(log, check.InStart, fsmlog.Places{})
-	in.listCall(log, check.InSnapshot, fsmlog.Places{Snapshot: s.Cut})
-	in.listCall(log, check.InSnapshot, fsmlog.Places{Snapshot: s.Cut, Lagging: s.Cut})
-	in.listCall(log, check.InInstall, fsmlog.Places{Snapshot: s.Cut, Lagging: min(s.Lag, s.Cut-1)})
-	in.listCall(log, check.InRestart, fsmlog.Places{Snapshot: s.Cut, Persist: s.Late})
-	in.listCall(log, check.InRestart, fsmlog.Places{Persist: s.Late})
+	in.listCall(log, check.InSnapshot, fsmlog.Places{Snapshot: s.SnapshotAt})
+	in.listCall(log, check.InSnapshot, fsmlog.Places{Snapshot: s.SnapshotAt, Lagging: s.SnapshotAt})
+	in.listCall(log, check.InInstall, fsmlog.Places{Snapshot: s.SnapshotAt, Lagging: min(s.LaggingAt, s.SnapshotAt-1)})
+	in.listCall(log, check.InRestart, fsmlog.Places{Snapshot: s.SnapshotAt, Persist: s.DelayedAt})
+	in.listCall(log, check.InRestart, fsmlog.Places{Persist: s.DelayedAt})
 }
 
 // listEntries adds the points of each entry to the pool, or those of each batch unless batch is 0. It returns the
 // changes of files that each call has made.
 func (in injector) listEntries(log *faultpool.Log, batch int) []session.Interruption {
 	size := max(1, batch)
-	calls := in.play(log.Script, check.EachEntry(size)).Interruptions
+	calls := in.play(log.Script, check.EachBatch(size)).Interruptions
 	for i, seen := range calls {
 		s := fsmlog.Placed(log.Entries, fsmlog.Places{Persist: (i + 1) * size})
 		if size > 1 || !s.Entries[i].IsConfiguration() || in.machine.TakesConfigurations() {
@@ -364,13 +364,13 @@ func (in injector) recheck(s script) {
 	if in.rechecks++; in.rechecks > maxRechecks {
 		return
 	}
-	if s.Cut == 0 {
-		s.Cut = s.Late
+	if s.SnapshotAt == 0 {
+		s.SnapshotAt = s.DelayedAt
 	}
 	in.host.Stop()
 	if plain := in.play(s, check.Uninterrupted); plain.failure == nil {
 		in.runStages(s, plain)
-		restarts := fsmlog.Places{Snapshot: len(s.Entries), Lagging: s.Late}
+		restarts := fsmlog.Places{Snapshot: len(s.Entries), Lagging: s.DelayedAt}
 		in.runCheck(check.TwoRestarts, fsmlog.Placed(s.Entries, restarts), nil)
 	}
 }

@@ -227,7 +227,7 @@ func (c *comparison) removalInCleanup() string {
 
 // restartsAsNew reports whether a clean restart leaves nothing of a script, not even a number.
 func (rn *runner) restartsAsNew(s script) bool {
-	s.Cut = len(s.Entries)
+	s.SnapshotAt = len(s.Entries)
 	state := rn.play(s, check.AtCut(session.Restart{})).Cut
 	isLeft := func(d image.Difference) bool { return !rn.noise.has(d) }
 	return state != nil && !slices.ContainsFunc(image.Distinct(rn.emptyState.Image, state), isLeft) &&

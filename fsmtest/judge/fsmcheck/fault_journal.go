@@ -134,7 +134,7 @@ func (in injector) callsOfRepeated(long *faultpool.Log) (calls []session.Interru
 	var run *runResult
 	in.withLog(long, func() {
 		in.entriesKnownGood = false
-		in.withHangPolicy(untilBlocked, func() { run = in.play(long.Script, check.EachEntry(1)) })
+		in.withHangPolicy(untilBlocked, func() { run = in.play(long.Script, check.EachBatch(1)) })
 		in.clearAbandoned()
 	})
 

@@ -54,17 +54,17 @@ func (j *judge) simplifyFault(f *finding, until time.Time) *finding {
 		return f
 	}
 	for _, simplify := range []func(*check.Plan, *script){
-		func(p *check.Plan, _ *script) { p.Again = session.Point{} },
+		func(p *check.Plan, _ *script) { p.SecondKill = session.Point{} },
 		func(p *check.Plan, _ *script) { p.RestartsLater = false },
 		func(p *check.Plan, _ *script) { p.Tears = false },
 		func(p *check.Plan, _ *script) { p.PageEnd = 0 },
 		func(p *check.Plan, _ *script) { p.Batch = 0 },
-		func(_ *check.Plan, s *script) { s.Lag = 0 },
-		func(_ *check.Plan, s *script) { s.Cut, s.Lag = 0, 0 },
+		func(_ *check.Plan, s *script) { s.LaggingAt = 0 },
+		func(_ *check.Plan, s *script) { s.SnapshotAt, s.LaggingAt = 0, 0 },
 	} {
 		p, s := *f.check.Plan, f.script
 		simplify(&p, &s)
-		isSame := p == *f.check.Plan && s.Cut == f.script.Cut && s.Lag == f.script.Lag
+		isSame := p == *f.check.Plan && s.SnapshotAt == f.script.SnapshotAt && s.LaggingAt == f.script.LaggingAt
 		if isSame || time.Now().After(until) {
 			continue
 		}
@@ -95,8 +95,8 @@ func (j *judge) warnUnconfirmed(f *finding) {
 func (f *finding) shownReply(at int) *image.Image {
 	run := f.base
 	if p := f.check.Plan; p != nil && f.otherOutcomeAt(at) == "" {
-		isInterrupted := p.In == check.InApply && at >= f.script.Late-max(1, p.Batch)
-		if isInterrupted || at >= f.script.Late {
+		isInterrupted := p.In == check.InApply && at >= f.script.DelayedAt-max(1, p.Batch)
+		if isInterrupted || at >= f.script.DelayedAt {
 			run = f.other
 		}
 	}

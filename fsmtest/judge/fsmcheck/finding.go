@@ -68,7 +68,7 @@ type finding struct {
 type comparedPart int
 
 const (
-	// inMemoryAtCut is the state at script.Cut, the position of the check's snapshot.
+	// inMemoryAtCut is the state at script.SnapshotAt, the position of the check's snapshot.
 	inMemoryAtCut comparedPart = iota
 	// inReplies is the results of Apply.
 	inReplies
@@ -150,7 +150,7 @@ func (f *finding) facts() policy.Facts {
 		policy.IsWarning:         f.severity == policy.Warning,
 		policy.IsViolation:       isViolation(f) || isDataFieldDiff(f),
 		policy.ShowsInOutput:     isVisible,
-		policy.Advisory:          f.check.Has(policy.Advisory) || f.check.IfStuck != "",
+		policy.Advisory:          f.check.Has(policy.Advisory) || f.check.CaveatIfStuck != "",
 		policy.DroppedCloseError: f.failure.Is(session.DroppedCloseError),
 	}
 }

@@ -52,7 +52,7 @@ func (g *generatedLogs) run(j *judge, next job) error {
 		return err
 	}
 
-	defer x.Earn(time.Now()) // the time of the checks earns time for further walks
+	defer x.AddCredit(time.Now()) // the time of the checks earns time for further walks
 	return j.judgeLog()
 }
 
@@ -81,7 +81,7 @@ func (g *generatedLogs) propose(rn *runner, x *walk.Explorer, random *rand.Rand)
 // needsKinds reports whether too few kinds of command have succeeded in judged logs, while walks have found further
 // kinds. The caller holds the lock.
 func (g *generatedLogs) needsKinds() bool {
-	return g.search.tally.hasTooFewKinds() && g.search.frontier.OwesKind()
+	return g.search.tally.hasTooFewKinds() && g.search.frontier.HasPendingKind()
 }
 
 // isSlow reports whether the search has time to run all checks on only a few logs. A search with Options.Steps must be

@@ -13,7 +13,7 @@ import (
 )
 
 // givenLogs is the source of the jobs for given logs: the logs that were recorded from the user's tests, or saved by an
-// earlier search. Stats.Reached counts the logs that it has handed out.
+// earlier search. Stats.GivenBegun counts the logs that it has handed out.
 type givenLogs struct {
 	search *search
 	// awaitsRecording is set until Options.Recording has delivered its logs.
@@ -24,14 +24,16 @@ type givenLogs struct {
 	unfinished int
 }
 
-func (g *givenLogs) isReady() bool { return g.search.tally.stats.Reached < len(g.search.inputs.Given) }
+func (g *givenLogs) isReady() bool {
+	return g.search.tally.stats.GivenBegun < len(g.search.inputs.Given)
+}
 
 func (g *givenLogs) next() (j job, steps int, ok bool) {
 	s := g.search
 	number, random := s.nextGivenOrMix()
-	j = givenJob(s.inputs.Given[s.tally.stats.Reached], random)
+	j = givenJob(s.inputs.Given[s.tally.stats.GivenBegun], random)
 	j.number = number
-	s.tally.stats.Reached++
+	s.tally.stats.GivenBegun++
 	if !s.options.AfterModule || s.options.isReplay {
 		return j, j.scripts[0].Commands(), true
 	}
@@ -69,7 +71,7 @@ func (g *givenLogs) run(j *judge, next job) error {
 
 func (g *givenLogs) caveats() []string {
 	s := g.search
-	left := s.tally.stats.Given - s.tally.stats.Reached
+	left := s.tally.stats.Given - s.tally.stats.GivenBegun
 	if left == 0 || s.ledger.isDecided() || s.options.AfterModule {
 		return nil
 	}

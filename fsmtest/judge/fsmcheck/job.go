@@ -14,7 +14,8 @@ import (
 type (
 	// entry is a log entry as the machine gets it.
 	entry = protocol.Entry
-	// script is a log with the positions at which checks act. The main position is Cut, where the snapshot is taken.
+	// script is a log with the positions at which checks act. The main position is SnapshotAt, where the snapshot is
+	// taken.
 	script = check.Script
 )
 

@@ -37,7 +37,7 @@ type judge struct {
 
 // stuckCheck identifies an optional check that has hung or crashed.
 type stuckCheck struct {
-	// name is the check's IfStuck, or reapplyCheck.
+	// name is the check's CaveatIfStuck, or reapplyCheck.
 	name string
 	// inGenerated is set if that has happened in a generated log. The check then still runs on other logs.
 	inGenerated bool
@@ -146,7 +146,7 @@ func (j *judge) runChecks() (script, *runResult) {
 		// If entries followed the first script's snapshot, a generated log has been through every check, and the basic
 		// ones suffice here. That does not hold for a machine on disk: a restart applies only the entries after the
 		// snapshot again.
-		if j.job.isGenerated() && !j.sample.isPartial && s.Cut < len(s.Entries) && !j.machine.HasFolder {
+		if j.job.isGenerated() && !j.sample.isPartial && s.SnapshotAt < len(s.Entries) && !j.machine.HasFolder {
 			j.sample = checkSample{isPartial: true}
 		}
 		moved.Entries = s.Entries
@@ -243,7 +243,7 @@ func (j *judge) checkContext(s script, plain *runResult) check.Context {
 // runStage runs the checks of one stage that are due for a script. plain is its uninterrupted run.
 func (j *judge) runStage(stage check.Stage, s script, plain *runResult) {
 	// A machine may refuse a snapshot before its first command.
-	if stage == check.Snapshots && s.UpTo(s.Cut).Commands() == 0 {
+	if stage == check.Snapshots && s.UpTo(s.SnapshotAt).Commands() == 0 {
 		return
 	}
 
@@ -261,7 +261,7 @@ func (j *judge) runStage(stage check.Stage, s script, plain *runResult) {
 				x.SkipsRestore = j.skipsRestore()
 				x.TriesBothStarts = j.triesBothStarts()
 			}
-		case c.IfStuck != "":
+		case c.CaveatIfStuck != "":
 			j.runOptionalCheck(c, s, runs[c.Base])
 		default:
 			j.runCheck(c, s, runs[c.Base])
@@ -270,7 +270,7 @@ func (j *judge) runStage(stage check.Stage, s script, plain *runResult) {
 
 	for _, c := range check.All {
 		switch {
-		case c.Stage != stage, !c.IsDue(x), !c.Fits(s), j.isStuck(c.IfStuck), !j.mayBeginCheck():
+		case c.Stage != stage, !c.AppliesTo(x), !c.Fits(s), j.isStuck(c.CaveatIfStuck), !j.mayBeginCheck():
 		case c.IsBasic:
 			run(c)
 		default:
@@ -324,8 +324,8 @@ func (j *judge) runRestoreCheck(x check.Context, s script, plain *runResult) *ru
 	return restored
 }
 
-// runOptionalCheck is runCheck for a check with IfStuck. A call that would abandon the log disables the check instead.
-// If the check is advisory, so does any crash.
+// runOptionalCheck is runCheck for a check with CaveatIfStuck. A call that would abandon the log disables the check
+// instead. If the check is advisory, so does any crash.
 func (j *judge) runOptionalCheck(c *check.Check, s script, base *runResult) {
 	crashes, isAdvisory := j.crashes, c.Has(policy.Advisory)
 	j.entriesKnownGood = !isAdvisory
@@ -340,11 +340,11 @@ func (j *judge) runOptionalCheck(c *check.Check, s script, base *runResult) {
 
 	switch a := j.abandoned; {
 	case isAdvisory && (j.clearAbandoned() || j.crashes > crashes):
-		j.noteStuck(c.IfStuck)
-		j.ledger.caveat(c.IfStuck)
+		j.noteStuck(c.CaveatIfStuck)
+		j.ledger.caveat(c.CaveatIfStuck)
 	case j.clearAbandoned():
-		j.noteStuck(c.IfStuck)
-		j.ledger.caveat(c.IfStuck + ": " + a.reason)
+		j.noteStuck(c.CaveatIfStuck)
+		j.ledger.caveat(c.CaveatIfStuck + ": " + a.reason)
 	}
 }
 
@@ -362,7 +362,7 @@ func (j *judge) reapplyCommands(s script, base *runResult) {
 			entries = fsmlog.AppendAgain(entries, e, time.Millisecond)
 		}
 	}
-	retried := script{Entries: entries, Cut: len(entries)}.Clamped()
+	retried := script{Entries: entries, SnapshotAt: len(entries)}.Clamped()
 
 	j.entriesKnownGood = false
 	if run := j.play(retried, check.Uninterrupted); run.failure.IsAtEntry() && run.failure.Response.IsRuntimeError {

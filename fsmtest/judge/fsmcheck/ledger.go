@@ -163,7 +163,8 @@ func (l *ledger) accountsFor(f *finding) bool {
 
 	// An optional check, or a start that the server may never make, may only warn of a defect that is known with a
 	// worse severity.
-	isOptional := f.check.IfStuck != "" || (l.program.SkipsRestoreOnStart.Doubt != "" && f.check.OtherStart() != nil)
+	isOptional := f.check.CaveatIfStuck != "" || (l.program.SkipsRestoreOnStart.Doubt != "" &&
+		f.check.OtherStart() != nil)
 	if isOptional && f.severity == policy.Warning {
 		worse := *f
 		for worse.severity++; worse.severity <= policy.Violation; worse.severity++ {

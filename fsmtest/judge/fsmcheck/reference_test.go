@@ -131,7 +131,8 @@ func upgradeTable(t *testing.T) [][]string {
 	rules := []*upgradeRule{
 		outcomeChanges, oldLogFails, oldSnapshotFails, upgradedFails, oldDataIsInvalid, dataIsLost, stateDiffers,
 		repliesDiffer, statesDrift, effectDiffers, oldDiskDiffers, killedStartDiffers, killedOldDiffers, rollbackFails,
-		rollbackDiffers, valueIsLost, replyChanges, newStateDiffers, emptyStateDiffers, encodingDiffers, oldDiskMayDiffer,
+		rollbackDiffers, valueIsLost, replyChanges, newStateDiffers, emptyStateDiffers, encodingDiffers,
+		oldDiskMayDiffer,
 		newIsStricter, newEntryFails,
 	}
 	source, err := os.ReadFile("upgrade_rule.go")

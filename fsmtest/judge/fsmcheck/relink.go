@@ -66,7 +66,7 @@ func (r relinker) Steps() []relink.Step {
 			continue
 		}
 		r.program.Rewrite(e.Data, func(field, text string) string {
-			l := relink.Literal{Field: field, Text: text, MayCount: !r.isCautious && counterName.MatchString(field)}
+			l := relink.Literal{Field: field, Text: text, MayBeCounter: !r.isCautious && counterName.MatchString(field)}
 			step.Literals = append(step.Literals, l)
 			return text
 		})

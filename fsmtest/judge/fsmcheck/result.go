@@ -49,8 +49,8 @@ type Kind struct {
 type Stats struct {
 	// Given is the number of recorded or saved logs.
 	Given int
-	// Reached is the number of given logs for which the search had time.
-	Reached int
+	// GivenBegun is the number of given logs for which the search had time.
+	GivenBegun int
 	// Judged counts the logs, of any source, whose checks have finished.
 	Judged int
 	// Lost counts the logs that could not be judged, because of a crash, a hang or a denial of the sandbox.

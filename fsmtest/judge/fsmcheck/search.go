@@ -119,7 +119,7 @@ func (s *search) runWorkers(ctx context.Context, logs []fsmlog.Log,
 	recording.Wait()
 
 	stats, l := &s.tally.stats, s.ledger
-	stats.Reached -= s.given.unfinished
+	stats.GivenBegun -= s.given.unfinished
 	if ctx.Err() != nil {
 		l.undecided("the search was interrupted")
 		if stats.Judged+stats.Lost < stats.Given { // the unjudged logs may have any kind, so omit the counts

@@ -55,7 +55,7 @@ func (k *shrinker) removeBlocks() {
 		for _, atSnapshot := range []bool{false, true, true} {
 			end := k.length()
 			if atSnapshot {
-				end = k.best.Cut
+				end = k.best.SnapshotAt
 			}
 			if end > size {
 				k.try(k.best.Without(end-size, end))

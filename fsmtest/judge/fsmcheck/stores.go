@@ -17,7 +17,7 @@ func aliasesOf(d image.Difference) (areas []string) {
 	for _, kind := range d.Aliases() {
 		areas = append(areas, areaOf(image.Difference{Kind: kind}))
 	}
-	if d.Provisional {
+	if d.InLevelDB {
 		areas = append(areas, bytesArea)
 	}
 	return areas
@@ -56,7 +56,7 @@ func (c *comparison) mayHaveStaleBatch() bool {
 
 // provisionalFindings returns the findings so far that are differences in rows of goleveldb.
 func (c *comparison) provisionalFindings() []*finding {
-	isOther := func(f *finding) bool { return f.failure != nil || !f.differences[0].Provisional }
+	isOther := func(f *finding) bool { return f.failure != nil || !f.differences[0].InLevelDB }
 	return slices.DeleteFunc(slices.Clone(c.found), isOther)
 }
 
@@ -74,5 +74,5 @@ func (us *upgradeSearch) pendingWrites() []string {
 
 // withoutProvisional returns the differences outside goleveldb, which are certain enough to base other decisions on.
 func withoutProvisional(all []image.Difference) []image.Difference {
-	return slices.DeleteFunc(slices.Clone(all), func(d image.Difference) bool { return d.Provisional })
+	return slices.DeleteFunc(slices.Clone(all), func(d image.Difference) bool { return d.InLevelDB })
 }

@@ -37,7 +37,7 @@ func TestSnapshotsStillJudgeProvisionalRows(t *testing.T) {
 	if !b.hasUnreadState() {
 		t.Error("the bytes of snapshots are not compared")
 	}
-	if got := aliasesOf(image.Difference{Provisional: true}); !slices.Equal(got, []string{bytesArea}) {
+	if got := aliasesOf(image.Difference{InLevelDB: true}); !slices.Equal(got, []string{bytesArea}) {
 		t.Errorf("a directive for those bytes does not cover a row: got %q", got)
 	}
 }
@@ -71,7 +71,7 @@ func TestACounterExcusesNoBytesBesideProvisionalRows(t *testing.T) {
 	for _, rowsDiffer := range []bool{false, true} {
 		c := comparison{judge: &judge{runner: rn}, check: check.Restore, base: &runResult{}, other: &runResult{},
 			suspects: []*finding{{area: "applied"}},
-			found:    []*finding{{differences: []image.Difference{{Provisional: rowsDiffer}}}}}
+			found:    []*finding{{differences: []image.Difference{{InLevelDB: rowsDiffer}}}}}
 		if got := c.bytesShowState(); got != rowsDiffer {
 			t.Errorf("rows differ: %v; bytes are compared: %v", rowsDiffer, got)
 		}
@@ -89,7 +89,7 @@ func TestNamesThatHideADatabase(t *testing.T) {
 		{kind: bytesArea, isUnread: true, want: true},
 		{kind: bytesArea},
 	} {
-		d := image.Difference{Kind: c.kind, Resident: c.kind != bytesArea}
+		d := image.Difference{Kind: c.kind, InBuntDB: c.kind != bytesArea}
 		got := markIfHidesDatabase(NameOf(accept.Restore, d), &image.Survey{Store: c.isUnread}, d)
 		if got.HidesDatabase != c.want {
 			t.Errorf("%+v: got %t", c, got.HidesDatabase)

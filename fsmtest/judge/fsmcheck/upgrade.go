@@ -149,7 +149,7 @@ func (us *upgradeSearch) countLater(s script, run *runResult) {
 	defer us.newer.mu.Unlock()
 	for i, e := range s.Entries {
 		for _, k := range us.newer.program.KindsOf(e, run.Replies[i].Kinds) {
-			if i >= s.Cut && !run.Replies[i].IsRejected {
+			if i >= s.SnapshotAt && !run.Replies[i].IsRejected {
 				us.newer.tally.kinds[k].Succeeded++
 			}
 		}

@@ -39,7 +39,7 @@ func changedBlocks(p, other *fsmprogram.Program) (changed []int) {
 // preview applies the log of a walk on both versions, and proposes it for judging up to its first new difference. It
 // reports no finding itself. captures has the positions after which the states are compared. The result says whether
 // further previews are worthwhile.
-func (p *versionPair) preview(log walk.Route, captures map[int]bool) (goesOn bool) {
+func (p *versionPair) preview(log walk.TimedLog, captures map[int]bool) (goesOn bool) {
 	s := script{Entries: log.Entries}
 	ops := check.Ops{session.Open{}}
 	for at := range s.Entries {
@@ -59,7 +59,7 @@ func (p *versionPair) preview(log walk.Route, captures map[int]bool) (goesOn boo
 	}
 	old, newer := runOn(p.old), runOn(p.new)
 	if n := p.untilNewDifference(s, captures, old, newer); n > 0 {
-		p.search.frontier.AddDifference(walk.Route{Entries: s.UpTo(n).Entries, Clock: log.Clock})
+		p.search.frontier.AddDifference(walk.TimedLog{Entries: s.UpTo(n).Entries, Clock: log.Clock})
 	}
 	return !old.failure.HasEnded() && !newer.failure.HasEnded() // each further hang would cost seconds
 }

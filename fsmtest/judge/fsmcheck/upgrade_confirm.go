@@ -113,7 +113,7 @@ func (p *versionPair) shrink(m *mismatch) *mismatch {
 	}}
 
 	// Relinking rewrites commands in the old version's format, so it needs a script without entries after the upgrade.
-	if m.script.Cut == len(m.script.Entries) {
+	if m.script.SnapshotAt == len(m.script.Entries) {
 		relinker{runner: p.old.runner, k: &k, base: func() *runResult { return m.trial.oldRun }}.removeRanges(0)
 	} else {
 		k.removeRanges(0)

@@ -13,9 +13,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// oldDiskTrial judges a node that keeps its folder in an upgrade. The old version applies the script's first Cut
+// oldDiskTrial judges a node that keeps its folder in an upgrade. The old version applies the script's first SnapshotAt
 // entries, the old log, and stops. The new version then starts on the same files, and applies the later entries. On the
-// way, the old version takes a snapshot after the first Lag entries, unless those have no command.
+// way, the old version takes a snapshot after the first LaggingAt entries, unless those have no command.
 //
 //	old log ─▶ old version ─▶ folder ─▶ new version: start, perhaps a kill and a restart ─▶ later entries
 //
@@ -54,7 +54,7 @@ const noOldFiles = "the old machine left no files in t.TempDir"
 func (p *versionPair) newOldDisk(s script, how settings) *oldDiskTrial {
 	d := &oldDiskTrial{upgradeTrial: p.newTrial(s, how), peers: map[int]*runResult{},
 		skipsRestore: p.new.skipsRestore()}
-	d.oldRun = d.runFrom(d.old, nil, 0, s.Cut)
+	d.oldRun = d.runFrom(d.old, nil, 0, s.SnapshotAt)
 	return d
 }
 
@@ -62,7 +62,7 @@ func (p *versionPair) newOldDisk(s script, how settings) *oldDiskTrial {
 // start.
 func (p *versionPair) oldDisks(s script) []*oldDiskTrial {
 	disks := []*oldDiskTrial{p.newOldDisk(s, settings{})}
-	if p.new.triesBothStarts() && s.UpTo(s.Lag).Commands() > 0 {
+	if p.new.triesBothStarts() && s.UpTo(s.LaggingAt).Commands() > 0 {
 		disks = append(disks, disks[0].withOtherStart())
 	}
 	return disks
@@ -147,7 +147,7 @@ func (d *oldDiskTrial) dropOtherCauses() {
 
 	// No migration can repair what the old version loses in any crash.
 	if d.has(killedOldDiffers) {
-		recovery := start.recovery(d.script, d.script.Cut)
+		recovery := start.recovery(d.script, d.script.SnapshotAt)
 		recovery.SkipsRestore = d.old.skipsRestore()
 		recovered := d.startAfter(d.old, nil, stop, recovery, session.Shutdown{})
 		if recovered.whyUnjudged != "" || d.isExplainedBy(recovered) {
@@ -225,11 +225,11 @@ func (d *oldDiskTrial) writeFolder(v *version, stop check.Ops) (snapshot []byte,
 	defer writer.host.Stop()
 
 	s := d.script
-	ops := append(check.Ops{session.Open{}}, s.Apply(0, s.Lag)...)
-	if s.UpTo(s.Lag).Commands() > 0 {
+	ops := append(check.Ops{session.Open{}}, s.Apply(0, s.LaggingAt)...)
+	if s.UpTo(s.LaggingAt).Commands() > 0 {
 		ops = append(ops, session.FinalSnapshot{})
 	}
-	run := writer.execute(d.settings, slices.Concat(ops, s.Apply(s.Lag, s.Cut), stop)...)
+	run := writer.execute(d.settings, slices.Concat(ops, s.Apply(s.LaggingAt, s.SnapshotAt), stop)...)
 	d.denials = d.denials.with(run)
 
 	switch {
@@ -256,7 +256,7 @@ func hasFiles(folder string) (has bool) {
 // ops returns the operations of the new version: its start, and the later entries. The start and the first entry can be
 // killed. A clean start only lists the points at which that could happen.
 func (start *diskStart) ops(s script) check.Ops {
-	ops := append(clockAt(s, s.Cut), session.StoredSnapshot(start.snapshot))
+	ops := append(clockAt(s, s.SnapshotAt), session.StoredSnapshot(start.snapshot))
 	interrupt := func(in check.Call, op session.Op, committed int) {
 		again := start.recovery(s, committed)
 		switch kill := start.kill; {
@@ -271,16 +271,16 @@ func (start *diskStart) ops(s script) check.Ops {
 		}
 	}
 
-	interrupt(check.InRestart, start.recovery(s, s.Cut), s.Cut)
-	if s.Cut < len(s.Entries) {
-		interrupt(check.InApply, s.Apply(s.Cut, s.Cut+1)[0], s.Cut+1)
+	interrupt(check.InRestart, start.recovery(s, s.SnapshotAt), s.SnapshotAt)
+	if s.SnapshotAt < len(s.Entries) {
+		interrupt(check.InApply, s.Apply(s.SnapshotAt, s.SnapshotAt+1)[0], s.SnapshotAt+1)
 	}
-	return append(ops, s.Apply(s.Cut+1, len(s.Entries))...)
+	return append(ops, s.Apply(s.SnapshotAt+1, len(s.Entries))...)
 }
 
 // recovery returns the operation that starts a node whose log has so many committed entries.
 func (start *diskStart) recovery(s script, entries int) session.Recover {
-	return session.Recover{Log: s.Entries[:entries], Cut: s.Lag, SkipsRestore: start.skipsRestore}
+	return session.Recover{Log: s.Entries[:entries], Cut: s.LaggingAt, SkipsRestore: start.skipsRestore}
 }
 
 // clockAt returns the operation that sets the clock for a run that begins after so many entries. It returns none for 0.
@@ -314,7 +314,7 @@ func (d *oldDiskTrial) peer(entries int) *runResult {
 	ops := append(check.Ops{session.Open{}}, clockAt(d.script, entries)...)
 	if entries > 0 {
 		saved := d.oldRun.Final
-		if entries < d.script.Cut {
+		if entries < d.script.SnapshotAt {
 			saved = d.runFrom(d.old, nil, 0, entries).Final
 		}
 		if saved == nil {
@@ -357,11 +357,11 @@ func (start *diskStart) acceptedAs(m *mismatch) []accept.Check {
 
 // print adds the upgrade and the start to the story of a report. The script s may end earlier than the start's run.
 func (start *diskStart) print(story *session.Story, s script) {
-	story.Print(s.Apply(0, s.Lag)...)
+	story.Print(s.Apply(0, s.LaggingAt)...)
 	if start.snapshot != nil {
 		story.Print(session.Snapshot{})
 	}
-	story.Print(s.Apply(s.Lag, s.Cut)...)
+	story.Print(s.Apply(s.LaggingAt, s.SnapshotAt)...)
 	if killsOld(start.kill) {
 		story.Add("the old version is killed, and the new one gets its folder")
 	} else {

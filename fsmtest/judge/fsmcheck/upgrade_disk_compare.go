@@ -21,7 +21,7 @@ const skippedRestoreHint = "This start has no Restore."
 // compareWithPeers returns the mismatches that a start has with all of its peers: its failure, or else the differences
 // in its last snapshot and in its replies.
 func (d *oldDiskTrial) compareWithPeers(start *diskStart) (common []*mismatch) {
-	for _, entries := range slices.Compact([]int{d.script.Cut, d.script.Lag, 0}) {
+	for _, entries := range slices.Compact([]int{d.script.SnapshotAt, d.script.LaggingAt, 0}) {
 		if d.peer(entries) == nil {
 			continue
 		}
@@ -153,7 +153,7 @@ func (d *oldDiskTrial) bytesDiffer(role string, own, ofPeer []byte) bool {
 
 // comparePeerReplies returns a mismatch for each later entry whose reply differs from a peer's.
 func (d *oldDiskTrial) comparePeerReplies(start *diskStart, role string, peer *runResult) (found []*mismatch) {
-	for at := d.script.Cut; at < len(d.script.Entries); at++ {
+	for at := d.script.SnapshotAt; at < len(d.script.Entries); at++ {
 		e := d.script.Entries[at]
 		own, other := d.normalize(start.run.Replies[at].Value), d.normalize(peer.Replies[at].Value)
 

@@ -88,17 +88,17 @@ func (p *versionPair) tryOldDisks(x *upgradeTrial) {
 	p.clearAbandoned()
 
 	// Restore repairs most corruption, and later entries may overwrite it. So the first script has neither a snapshot
-	// nor later entries, the second adds the entries, and the third the snapshot. Script.Lag is the position of the
-	// snapshot.
+	// nor later entries, the second adds the entries, and the third the snapshot. Script.LaggingAt is the position of
+	// the snapshot.
 	plain := s
-	plain.Lag = 0
-	scripts := []script{plain.UpTo(s.Cut)}
-	if s.Cut < len(s.Entries) {
+	plain.LaggingAt = 0
+	scripts := []script{plain.UpTo(s.SnapshotAt)}
+	if s.SnapshotAt < len(s.Entries) {
 		scripts = append(scripts, plain)
 	}
 	if x.oldRun.Final != nil {
-		if s.UpTo(s.Lag).Commands() == 0 || (!us.options.isReplay && p.old.logNumber%2 == 1) {
-			s.Lag = s.Cut
+		if s.UpTo(s.LaggingAt).Commands() == 0 || (!us.options.isReplay && p.old.logNumber%2 == 1) {
+			s.LaggingAt = s.SnapshotAt
 		}
 		scripts = append(scripts, s)
 	}

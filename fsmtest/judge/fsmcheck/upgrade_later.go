@@ -49,9 +49,9 @@ func (x *upgradeTrial) applyLaterEntries() (upgraded, control *runResult) {
 	defer func() { x.settings.properties = 0 }()
 
 	for times := 1; ; times++ {
-		control = x.runFrom(x.new, x.newRun.Final, x.script.Cut, len(x.script.Entries))
+		control = x.runFrom(x.new, x.newRun.Final, x.script.SnapshotAt, len(x.script.Entries))
 		if !control.failure.IsAtEntry() || x.abandoned() != nil {
-			return x.runFrom(x.new, x.oldRun.Final, x.script.Cut, len(x.script.Entries)), control
+			return x.runFrom(x.new, x.oldRun.Final, x.script.SnapshotAt, len(x.script.Entries)), control
 		}
 		x.warnIfNeedsOldLog(control.failure)
 		x.removeFailed(x.new, control.failure, times)
@@ -65,7 +65,7 @@ func (x *upgradeTrial) warnIfNeedsOldLog(f *session.Failure) {
 	if (!f.Response.IsRuntimeError && !f.IsProperty()) || x.search.isValid(x.script.Entries[f.At]) {
 		return
 	}
-	if alone := x.runFrom(x.new, nil, x.script.Cut, f.At+1); alone.failure == nil {
+	if alone := x.runFrom(x.new, nil, x.script.SnapshotAt, f.At+1); alone.failure == nil {
 		x.add(x.laterFailureOf(newEntryFails, f))
 	}
 }

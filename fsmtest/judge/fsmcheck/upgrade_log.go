@@ -24,7 +24,7 @@ func (x *upgradeTrial) judgeByLog(last upgradeStage) {
 
 	// The new version's properties must hold throughout the old log.
 	if x.new.hasProperties() {
-		if run := x.replayWithProperties(x.script.Cut); run.failure.IsProperty() {
+		if run := x.replayWithProperties(x.script.SnapshotAt); run.failure.IsProperty() {
 			if !x.acceptsProperty(run.failure) {
 				x.add(x.failureOf(x.new, oldLogFails, run.failure).unusualIf(x.hasUntestedEntry(x.script)))
 			}
@@ -37,7 +37,7 @@ func (x *upgradeTrial) judgeByLog(last upgradeStage) {
 
 	// The entries after the upgrade follow. Those at which the new version fails are removed.
 	upgraded := x.replayWithProperties(len(x.script.Entries))
-	for times := 1; upgraded.failure.IsAtEntry() && upgraded.failure.At >= x.script.Cut &&
+	for times := 1; upgraded.failure.IsAtEntry() && upgraded.failure.At >= x.script.SnapshotAt &&
 		x.abandoned() == nil; times++ {
 		x.warnIfNeedsOldLog(upgraded.failure)
 		x.removeFailed(x.new, upgraded.failure, times)

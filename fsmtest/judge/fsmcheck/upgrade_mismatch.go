@@ -146,7 +146,7 @@ func (x *upgradeTrial) severityOf(m *mismatch, failOnDifferences bool) policy.Se
 		policy.DoubtfulStart:     x.start != nil && x.start.isDoubtful,
 		policy.FailOnRollback:    x.search.failOnRollback,
 		policy.FailOnDifferences: failOnDifferences,
-		policy.Provisional:       m.difference.Provisional,
+		policy.InLevelDB:         m.difference.InLevelDB,
 		policy.UnusualEntry:      m.isUnusual,
 		policy.NewCommand:        m.isAtNewCommand,
 		policy.UnsetField:        m.unsetField != "",

@@ -84,7 +84,7 @@ func (p *versionPair) judgeLog(j job) error {
 		if err := p.search.generated.propose(p.old.runner, p.old.explorer, random); err != nil {
 			return err
 		}
-		defer p.old.explorer.Earn(time.Now())
+		defer p.old.explorer.AddCredit(time.Now())
 		j = p.old.job
 		j.scripts = upgradesIn(j, random)
 	}
@@ -115,8 +115,8 @@ func (p *versionPair) judgeLog(j job) error {
 	return nil
 }
 
-// upgradesIn returns the scripts of a generated log. The upgrade is at a script's Cut, and only the entries before it
-// are compared between the versions. So every other log has its upgrade at the very end.
+// upgradesIn returns the scripts of a generated log. The upgrade is at a script's SnapshotAt, and only the entries
+// before it are compared between the versions. So every other log has its upgrade at the very end.
 func upgradesIn(j job, random *rand.Rand) []script {
 	switch p := j.proposal; {
 	case p.HasClaims(): // the log reaches new code, which should also run after an old snapshot
@@ -209,7 +209,8 @@ func (p *versionPair) withNewEntries(s script, random *rand.Rand) script {
 
 	if generates {
 		// The walk ends at a failure, which may come before it has added any entry.
-		entries := p.new.ensureExplorer(false).Extended(walk.Route{Entries: s.Entries, Clock: p.old.job.clock}, random)
+		entries := p.new.ensureExplorer(false).Extended(walk.TimedLog{Entries: s.Entries, Clock: p.old.job.clock},
+			random)
 		if len(entries) > len(s.Entries) {
 			s.Entries = entries
 		}

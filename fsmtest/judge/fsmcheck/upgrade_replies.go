@@ -12,9 +12,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/accept"
 )
 
-// This file compares the replies of Apply in an upgrade. The old log, which is the script before its Cut, runs on both
-// versions: there, the outcome of each entry (accepted or refused) must agree, and other changes of a reply only warn.
-// The later entries run on two machines of the new version, whose whole replies must agree.
+// This file compares the replies of Apply in an upgrade. The old log, which is the script before its SnapshotAt, runs
+// on both versions: there, the outcome of each entry (accepted or refused) must agree, and other changes of a reply
+// only warn. The later entries run on two machines of the new version, whose whole replies must agree.
 
 // compareOutcomes compares the replies of the two versions to the old log. It returns the position of the first entry
 // that only one version refuses or knows, or -1.
@@ -136,7 +136,7 @@ func (x *upgradeTrial) compareReplyValues(at int) {
 // compareLaterReplies compares the replies to the later entries between two machines of the new version: upgraded has
 // restored the old snapshot, and control the new version's own. It reports whether it has added a mismatch.
 func (x *upgradeTrial) compareLaterReplies(upgraded, control *runResult) bool {
-	for i := x.script.Cut; i < len(x.script.Entries); i++ {
+	for i := x.script.SnapshotAt; i < len(x.script.Entries); i++ {
 		e := x.script.Entries[i]
 		if e.IsConfiguration() || upgraded.Replies[i].Value == nil || control.Replies[i].Value == nil {
 			continue
@@ -163,7 +163,7 @@ func (x *upgradeTrial) tryLaterEntriesOnOld(upgraded *runResult) {
 	if x.skipsNewEntries {
 		return
 	}
-	from := x.script.Cut
+	from := x.script.SnapshotAt
 	if x.hasOnlyLog {
 		from = 0
 	}
@@ -174,7 +174,7 @@ func (x *upgradeTrial) tryLaterEntriesOnOld(upgraded *runResult) {
 	}
 
 	// Find the first entry at which the old version fails, or that only one version refuses.
-	for i := x.script.Cut; i < len(x.script.Entries) && x.abandoned() == nil; i++ {
+	for i := x.script.SnapshotAt; i < len(x.script.Entries) && x.abandoned() == nil; i++ {
 		e := x.script.Entries[i]
 		hasFailed := old.failure.IsAtEntry() && old.failure.At == i
 		if e.IsConfiguration() ||

@@ -60,7 +60,7 @@ func (x *upgradeTrial) classifyDifferences(s *upgradeStates, forward []image.Dif
 	// Fields may have other names now. So if the old version sees a difference that matches none of forward by its
 	// path, any of them may be that difference.
 	unmatched := slices.IndexFunc(seen.all, func(d image.Difference) bool {
-		return !d.Provisional && !overlapsAny(d, forward) && !x.acceptsLoss(d)
+		return !d.InLevelDB && !overlapsAny(d, forward) && !x.acceptsLoss(d)
 	})
 
 	for _, d := range forward {
@@ -82,7 +82,7 @@ func (x *upgradeTrial) classifyDifferences(s *upgradeStates, forward []image.Dif
 			// it only warns if it needs an entry that the old tests lack.
 			isOutcome := restoresAll || restored[d.Path] || d.After == nil
 			x.add(m.unusualIf(isOutcome && x.hasUntestedEntry(x.script)))
-			s.hasDiverged = s.hasDiverged || !d.Provisional
+			s.hasDiverged = s.hasDiverged || !d.InLevelDB
 		default:
 			x.add(x.differenceOf(newStateDiffers, d))
 			s.newStatePatterns = ordered.Add(s.newStatePatterns, d.Kind)

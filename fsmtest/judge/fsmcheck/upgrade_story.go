@@ -60,7 +60,7 @@ func (m *mismatch) advice() []string {
 	case m.isViolation():
 	case m.isUpgradeDifference:
 		advice = append(advice, "--fail-on upgrade-differences makes this a violation.")
-	case m.rule.stage == inRollback && !m.difference.Provisional && m.unsetField == "":
+	case m.rule.stage == inRollback && !m.difference.InLevelDB && m.unsetField == "":
 		advice = append(advice, "--fail-on rollback makes this a violation.")
 	}
 	return advice
@@ -70,9 +70,9 @@ func (m *mismatch) advice() []string {
 func (p *versionPair) savedLog(m *mismatch) fsmlog.Log {
 	log := fsmlog.FromScript(m.script, p.old.job.clock)
 	log.Name = p.old.job.name
-	log.Places = &fsmlog.Places{Snapshot: m.script.Cut, Persist: m.script.Cut}
+	log.Places = &fsmlog.Places{Snapshot: m.script.SnapshotAt, Persist: m.script.SnapshotAt}
 	if start := m.trial.start; start != nil {
-		log.Places.Lagging = m.script.Lag
+		log.Places.Lagging = m.script.LaggingAt
 		log.Fault = start.kill
 	}
 
@@ -89,7 +89,7 @@ func (p *versionPair) savedLog(m *mismatch) fsmlog.Log {
 // count.
 func (p *versionPair) isGenerated(s script, at int) bool {
 	e := s.Entries[at]
-	return p.inputs.IsGenerated(e) && (at < s.Cut || p.search.newer.inputs.IsGenerated(e))
+	return p.inputs.IsGenerated(e) && (at < s.SnapshotAt || p.search.newer.inputs.IsGenerated(e))
 }
 
 func headlineOf(all []*mismatch) string {
@@ -110,7 +110,7 @@ func headlineOf(all []*mismatch) string {
 func (p *versionPair) steps(m *mismatch) []session.Step {
 	s := m.script
 	story := session.Story{Log: s.Entries, Command: func(at int) string {
-		if at < s.Cut {
+		if at < s.SnapshotAt {
 			return p.old.commandText(s.Entries[at], m.replies[at].Value)
 		}
 		return p.new.commandText(s.Entries[at], nil)
@@ -120,13 +120,13 @@ func (p *versionPair) steps(m *mismatch) []session.Step {
 		return story.Steps
 	}
 
-	story.Print(s.Apply(0, s.Cut)...)
+	story.Print(s.Apply(0, s.SnapshotAt)...)
 	if m.rule.stage == inOldLog || m.trial.hasOnlyLog {
 		story.Add("the new version replays these entries of the old one")
 	} else {
 		story.Add("Snapshot() in the old version, and Restore(…) in the new one")
 	}
-	story.Print(s.Apply(s.Cut, len(s.Entries))...)
+	story.Print(s.Apply(s.SnapshotAt, len(s.Entries))...)
 	if m.rule.stage == inRollback {
 		story.Add("Snapshot() in the new version, and Restore(…) in the old one")
 	}

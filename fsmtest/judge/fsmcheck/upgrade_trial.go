@@ -11,9 +11,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// upgradeTrial judges one upgrade. The script's first Cut entries are the old log, which precedes the upgrade, and the
-// others are the later entries. In a real cluster, some upgraded nodes restore an old snapshot and others replay the
-// old log, and all must agree:
+// upgradeTrial judges one upgrade. The script's first SnapshotAt entries are the old log, which precedes the upgrade,
+// and the others are the later entries. In a real cluster, some upgraded nodes restore an old snapshot and others
+// replay the old log, and all must agree:
 //
 //	old log ─▶ old version ─▶ snapshot ─▶ new version: newFromOld ─▶ later entries
 //	       ╰─▶ new version ─▶ snapshot ─▶ new version: newFromNew ─▶ later entries
@@ -80,7 +80,7 @@ func (p *versionPair) runTrialFor(m *mismatch, s script, how settings) *upgradeT
 	switch start := m.trial.start; {
 	case start == nil:
 		return p.runTrialUntil(m.rule.stage, s, how)
-	case s.UpTo(s.Cut).Commands() == 0: // a replay needs an old command
+	case s.UpTo(s.SnapshotAt).Commands() == 0: // a replay needs an old command
 		return p.newTrial(s, how)
 	default:
 		d := p.newOldDisk(s, how)
@@ -95,7 +95,7 @@ func (p *versionPair) newTrial(s script, how settings) *upgradeTrial {
 }
 
 // oldLog returns the script up to the upgrade.
-func (x *upgradeTrial) oldLog() script { return x.script.UpTo(x.script.Cut) }
+func (x *upgradeTrial) oldLog() script { return x.script.UpTo(x.script.SnapshotAt) }
 
 // runFrom creates a machine of a version, restores the snapshot saved unless that is nil, and applies the script's
 // entries in [from, to). It then reads the state, and takes a snapshot.
@@ -126,8 +126,8 @@ func (x *upgradeTrial) remove(at, times int) {
 	end := at + 1
 	switch {
 	case times < maxDropped:
-	case at < x.script.Cut:
-		end = x.script.Cut
+	case at < x.script.SnapshotAt:
+		end = x.script.SnapshotAt
 	default:
 		end = len(x.script.Entries)
 	}
@@ -154,7 +154,7 @@ func (x *upgradeTrial) abandonAt(v *version, f *session.Failure) {
 // starts again. It reports whether both versions have then saved a snapshot.
 func (x *upgradeTrial) replayOldLog() bool {
 	for times := 1; x.oldLog().Commands() > 0; times++ {
-		x.oldRun = x.runFrom(x.old, nil, 0, x.script.Cut)
+		x.oldRun = x.runFrom(x.old, nil, 0, x.script.SnapshotAt)
 		if x.abandoned() != nil {
 			return false
 		}
@@ -164,7 +164,7 @@ func (x *upgradeTrial) replayOldLog() bool {
 			continue
 		}
 
-		x.newRun = x.runFrom(x.new, nil, 0, x.script.Cut)
+		x.newRun = x.runFrom(x.new, nil, 0, x.script.SnapshotAt)
 		if x.abandoned() != nil {
 			return false
 		}
@@ -208,7 +208,7 @@ func (x *upgradeTrial) blameOldEntry(f *session.Failure) {
 // No old server may ever have proposed such an entry.
 func (x *upgradeTrial) hasUntestedEntry(s script) bool {
 	hasTests := len(x.inputs.Given) > 0 || x.search.skipsTests
-	return hasTests && slices.ContainsFunc(s.Entries[:s.Cut], x.inputs.IsGenerated)
+	return hasTests && slices.ContainsFunc(s.Entries[:s.SnapshotAt], x.inputs.IsGenerated)
 }
 
 // checkBothSaved judges a failure of either version's snapshot after the old log, and reports whether both have a
@@ -253,7 +253,7 @@ type upgradeStates struct {
 // restoreSnapshots restores the snapshots of the old log into both versions. It returns nil unless the new version has
 // restored both.
 func (x *upgradeTrial) restoreSnapshots() *upgradeStates {
-	cut := x.script.Cut
+	cut := x.script.SnapshotAt
 	oldSnapshot, newSnapshot := x.oldRun.Final, x.newRun.Final
 	s := &upgradeStates{oldFromOld: x.restore(x.old, oldSnapshot, cut), newFromOld: x.restore(x.new, oldSnapshot, cut),
 		newFromNew: x.restore(x.new, newSnapshot, cut)}

@@ -56,11 +56,11 @@ func (us *upgradeSearch) whyVacuous() []string {
 	case stats.Given == 0 && (us.options.isReplay || !us.program.CanGenerate()):
 		reason = "the old version has no entries: its tests apply none, and the format of its commands is unknown. " +
 			"Add such a test to a checkout of it, and give that directory to --upgrade-from"
-	case stats.Lost > 0 && (stats.Lost >= stats.Judged || 2*us.given.lost > stats.Reached):
+	case stats.Lost > 0 && (stats.Lost >= stats.Judged || 2*us.given.lost > stats.GivenBegun):
 		reason = fmt.Sprintf("%d of %s could not be judged: %s", stats.Lost,
 			display.Count(uint64(stats.Lost+stats.Judged), "old log"), us.tally.firstLosses())
-	case 2*stats.Reached < stats.Given:
-		reason = fmt.Sprintf("the search ended after %d of the old version's %s", stats.Reached,
+	case 2*stats.GivenBegun < stats.Given:
+		reason = fmt.Sprintf("the search ended after %d of the old version's %s", stats.GivenBegun,
 			display.Count(uint64(stats.Given), "recorded log"))
 	case us.ledger.changedEffects != nil:
 		reason = "old entries leave other values in " + listOf(us.ledger.changedEffects) +
@@ -122,7 +122,7 @@ func (us *upgradeSearch) allCaveats() []string {
 			lackingLater = append(lackingLater, k.Name)
 		}
 	}
-	unused := stats.Given - stats.Reached + len(us.newer.inputs.Given) - us.usedNewLogs
+	unused := stats.Given - stats.GivenBegun + len(us.newer.inputs.Given) - us.usedNewLogs
 	mostWereJudged := stats.Lost < stats.Judged // successes in the other logs are not counted
 	add(mostWereJudged && lacking != nil, "never succeeded before the upgrade: "+listOf(lacking))
 	add(mostWereJudged && lackingLater != nil, "never succeeded after the upgrade: "+listOf(lackingLater))

@@ -59,13 +59,13 @@ func (s *search) whyVacuous() (reasons []string) {
 	case stats.Lost >= stats.Judged && stats.Lost > 0:
 		return []string{fmt.Sprintf("%d of %s could not be judged: %s", stats.Lost,
 			display.Count(uint64(stats.Lost+stats.Judged), "log"), t.firstLosses())}
-	case 2*s.given.lost > stats.Reached: // mixes avoid the fatal entries, so they do not make up for these
+	case 2*s.given.lost > stats.GivenBegun: // mixes avoid the fatal entries, so they do not make up for these
 		return []string{fmt.Sprintf("%d of %s could not be judged: %s", s.given.lost,
-			display.Count(uint64(stats.Reached), "recorded log"), t.firstLosses())}
+			display.Count(uint64(stats.GivenBegun), "recorded log"), t.firstLosses())}
 	case o.AfterModule && !o.isReplay && !s.mixes.hasMixed:
 		return []string{"the time ended before the first mix"}
-	case 2*stats.Reached < stats.Given && !o.AfterModule:
-		reasons = append(reasons, fmt.Sprintf("the search ended after %d of %s", stats.Reached,
+	case 2*stats.GivenBegun < stats.Given && !o.AfterModule:
+		reasons = append(reasons, fmt.Sprintf("the search ended after %d of %s", stats.GivenBegun,
 			display.Count(uint64(stats.Given), "recorded log")))
 	}
 

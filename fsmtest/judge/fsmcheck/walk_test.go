@@ -99,8 +99,8 @@ func TestGenerationComesOnTopOfRecordedLogs(t *testing.T) {
 	p.NewGenerator = toyGenerator()
 	o.Steps, o.KeepGoing = 8, true
 	logs := slices.Repeat([]fsmlog.Log{logOf("add a")}, 10)
-	if result := expect(t, p, logs, o, "1 of snapshots", `Apply("own `); result.Stats.Reached != 8 {
-		t.Errorf("%d recorded logs were judged, want one for each step", result.Stats.Reached)
+	if result := expect(t, p, logs, o, "1 of snapshots", `Apply("own `); result.Stats.GivenBegun != 8 {
+		t.Errorf("%d recorded logs were judged, want one for each step", result.Stats.GivenBegun)
 	}
 }
 

@@ -12,7 +12,7 @@ const MaxOverlap = 8
 
 // FromScript returns the log that repeats a script on a machine that starts at a time.
 func FromScript(s check.Script, clock time.Time) Log {
-	log := Log{Clock: clock, Places: &Places{Snapshot: s.Cut, Persist: s.Late, Lagging: s.Lag}}
+	log := Log{Clock: clock, Places: &Places{Snapshot: s.SnapshotAt, Persist: s.DelayedAt, Lagging: s.LaggingAt}}
 	for _, e := range s.Entries {
 		log.Entries = append(log.Entries, Entry{Index: e.Index, Term: e.Term, Data: e.Data, Extensions: e.Extensions,
 			IsConfiguration: e.IsConfiguration(), AppendedAt: e.AppendedAt})
@@ -22,7 +22,7 @@ func FromScript(s check.Script, clock time.Time) Log {
 
 // Placed returns the script of entries with places, which it moves into their ranges.
 func Placed(entries []entry, p Places) check.Script {
-	return check.Script{Entries: entries, Cut: p.Snapshot, Late: p.Persist, Lag: p.Lagging}.Clamped()
+	return check.Script{Entries: entries, SnapshotAt: p.Snapshot, DelayedAt: p.Persist, LaggingAt: p.Lagging}.Clamped()
 }
 
 // SnapshotAt returns a script whose snapshot follows cut entries. The lagging instance has some of them, but not all.

@@ -11,7 +11,7 @@ const maxByPath = 200
 //   - Paths and Kinds have all their steps, and a Kind has no bound of its own.
 //   - A difference inside a shared object is listed at each path to it.
 //   - A collection that is empty on one side is one difference.
-//   - Provisional differences are left out.
+//   - Differences in goleveldb are left out.
 //   - The indexes of a table are compared even if its rows differ. A row's difference is listed only at the row.
 func Differences(a, b *Image) []Difference {
 	d := differ{byPath: true, entered: map[visit]bool{}}

@@ -26,10 +26,10 @@ type Difference struct {
 	Scalar bool
 	// Stored is set inside a database.
 	Stored bool
-	// Provisional is set inside goleveldb, whose rows only cause a warning unless a reply or a snapshot shows them.
-	Provisional bool
-	// Resident is set inside BuntDB, which machines also use like a map in memory, for caches and notes.
-	Resident bool
+	// InLevelDB is set inside goleveldb, whose rows only cause a warning unless a reply or a snapshot shows them.
+	InLevelDB bool
+	// InBuntDB is set inside BuntDB, which machines also use like a map in memory, for caches and notes.
+	InBuntDB bool
 	// Keyed is set if the path has a key or an index.
 	Keyed bool
 	// KindKeyed is like Keyed for Kind, which may omit the steps between nested values of one type.
@@ -51,11 +51,11 @@ type Difference struct {
 
 // IsData reports whether d lies in a database other than BuntDB. Such a difference is the machine's data, and cannot be
 // excused as a cache or a note, as a difference in memory can.
-func (d Difference) IsData() bool { return d.Stored && !d.Resident }
+func (d Difference) IsData() bool { return d.Stored && !d.InBuntDB }
 
 // NamesDatabase reports whether Kind without its keys names all rows of a database, and not one table or column.
 func (d Difference) NamesDatabase() bool {
-	isRowOfBunt := d.Resident && strings.HasSuffix(strings.TrimSuffix(d.Kind, ".val"), ".keys[*]")
+	isRowOfBunt := d.InBuntDB && strings.HasSuffix(strings.TrimSuffix(d.Kind, ".val"), ".keys[*]")
 	return d.endsAtStore || isRowOfBunt
 }
 
@@ -107,8 +107,8 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 
 	// These flags hold for all values below the place that sets them.
 	d.Stored = d.Stored || outer.is(storeRoot) || before.is(storeRoot) || after.is(storeRoot)
-	d.Provisional = d.Provisional || outer.is(provisional) || before.is(provisional) || after.is(provisional)
-	d.Resident = d.Resident || outer.is(resident) || before.is(resident) || after.is(resident)
+	d.InLevelDB = d.InLevelDB || outer.is(provisional) || before.is(provisional) || after.is(provisional)
+	d.InBuntDB = d.InBuntDB || outer.is(resident) || before.is(resident) || after.is(resident)
 	d.inCollection = d.inCollection || !outer.is(standalone)
 	areScalars := before.is(scalar) && (after.is(scalar) || isNil(after)) || after.is(scalar) && isNil(before)
 	d.Scalar = areScalars && !d.inCollection

@@ -76,7 +76,7 @@ func (d *differ) compare(at Difference) {
 		a != nil && b != nil && (a.Unread || b.Unread || isSameNumber(a, b)) {
 		return
 	}
-	if d.byPath && (at.Provisional || len(d.list) == maxByPath) {
+	if d.byPath && (at.InLevelDB || len(d.list) == maxByPath) {
 		return
 	}
 

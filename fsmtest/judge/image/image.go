@@ -58,9 +58,9 @@ const (
 	storeRoot
 	// holdsStore marks a database, and each value that leads to a database.
 	holdsStore
-	// provisional marks a database of goleveldb; see Difference.Provisional.
+	// provisional marks a database of goleveldb; see Difference.InLevelDB.
 	provisional
-	// resident marks a database of BuntDB; see Difference.Resident.
+	// resident marks a database of BuntDB; see Difference.InBuntDB.
 	resident
 	// optional marks an expired row or an unused table, whose absence on the other side is no difference.
 	optional

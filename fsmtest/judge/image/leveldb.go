@@ -32,7 +32,7 @@ func levelDBImage(w *walker, v reflect.Value) *Image {
 	}
 
 	// A batch keeps its contents after it is written, and does not name its database. So it counts as pending only if
-	// no open database has its writes. A wrong guess only causes a warning (Difference.Provisional).
+	// no open database has its writes. A wrong guess only causes a warning (Difference.InLevelDB).
 	databases := w.openLevelDBs(v.Addr().Type())
 	batches = slices.DeleteFunc(batches, func(batch reflect.Value) bool {
 		return slices.ContainsFunc(databases, func(db reflect.Value) bool { return hasBatch(db, batch) })

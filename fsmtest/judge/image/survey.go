@@ -26,7 +26,7 @@ type Survey struct {
 	Read []string
 	// SQL reports whether Read has an SQL database.
 	SQL bool
-	// Provisional reports whether Read has goleveldb. See Difference.Provisional.
+	// Provisional reports whether Read has goleveldb. See Difference.InLevelDB.
 	Provisional bool
 	// Pending names the types of the transactions whose writes have kept a database from being read.
 	Pending []string

@@ -35,8 +35,8 @@ func faultLine(f *check.Fault) string {
 	if f.Batch > 0 {
 		line += fmt.Sprintf(" batch %d", f.Batch)
 	}
-	if f.Again.Nth > 0 {
-		line += fmt.Sprintf(" again %s %d", f.Again.Verb, f.Again.Nth)
+	if f.SecondKill.Nth > 0 {
+		line += fmt.Sprintf(" again %s %d", f.SecondKill.Verb, f.SecondKill.Nth)
 	}
 	if f.RestartsLater {
 		line += " restart-later"
@@ -66,7 +66,7 @@ func (p *parser) fault() (_ *check.Fault, err error) {
 		case "at":
 			f.At, err = p.point()
 		case "again":
-			f.Again, err = p.point()
+			f.SecondKill, err = p.point()
 		case "batch":
 			f.Batch, err = p.positive(field, maxEntries)
 		case "torn":

@@ -18,7 +18,7 @@ func TestStoredFaultsParse(t *testing.T) {
 		failOn fsmlog.Problem
 	}{
 		"version3.txt": {fault: check.Fault{In: check.InApply, At: session.Point{Verb: sandbox.Write, Nth: 3},
-			Tears: true, Batch: 2, Again: session.Point{Verb: sandbox.Rename, Nth: 1}, RestartsLater: true}},
+			Tears: true, Batch: 2, SecondKill: session.Point{Verb: sandbox.Rename, Nth: 1}, RestartsLater: true}},
 		"version3-disk-errors.txt": {failOn: fsmlog.DiskErrors,
 			fault: check.Fault{In: check.InInstall, At: session.Point{Verb: sandbox.Create, Nth: 1}, FailsWrite: true}},
 		"version3-upgrade.txt": {failOn: fsmlog.UpgradeDifferences, fault: check.Fault{In: check.InShutdown}},

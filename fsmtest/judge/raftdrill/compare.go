@@ -200,7 +200,7 @@ func (c comparison) factsOf(s *mismatch) policy.Facts {
 	x := s.examples[0]
 	return policy.Facts{
 		policy.Written:     s.writer != nil,
-		policy.InRow:       x.KindKeyed || s.isMissing,
+		policy.InElement:   x.KindKeyed || s.isMissing,
 		policy.NamesMember: !s.isMissing && isMember(x.After) && (c.from == nil || isMember(x.Before)),
 		policy.OnlyFromNew: c.from == nil && s.searched != nil,
 	}

@@ -92,7 +92,7 @@ func (d *drill) varyReplay(r route) error {
 
 		for _, f := range d.differences(base, other) {
 			d.reportNondeterminism(f, c, fmt.Sprintf("replays of %s differ in %s", r, display.Count(f.places, "place")),
-				policy.Facts{policy.Scalar: f.examples[0].Scalar, policy.Provisional: f.examples[0].Provisional})
+				policy.Facts{policy.Scalar: f.examples[0].Scalar, policy.InLevelDB: f.examples[0].InLevelDB})
 		}
 		if base.isPartial && base.saved != other.saved {
 			d.undecided("the machine has files or a store that cannot be read, and its replays save other bytes")

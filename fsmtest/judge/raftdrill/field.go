@@ -64,7 +64,7 @@ func (d *drill) differencesExcept(a, b *state, paths map[string]bool) (fields []
 		if d.noisy[x.Path] || paths[x.Path] || fsmcheck.IsOneInstant(x) {
 			return
 		}
-		if x.Provisional && haveOneSnapshot { // Restore has made up the row
+		if x.InLevelDB && haveOneSnapshot { // Restore has made up the row
 			return
 		}
 

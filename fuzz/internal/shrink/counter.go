@@ -39,7 +39,8 @@ func (s relinkAdapter) literalsIn(message []byte, references []value.Reference) 
 	for i := range parts {
 		v, ok := value.ScalarOf(message, parts, i)
 		if ok && !slices.ContainsFunc(references, func(r value.Reference) bool { return r.Value == v }) {
-			all[i] = relink.Literal{Field: fmt.Sprint(value.PathOf(message, parts, i)), Text: v.Text, MayCount: true}
+			all[i] = relink.Literal{Field: fmt.Sprint(value.PathOf(message, parts, i)), Text: v.Text,
+				MayBeCounter: true}
 		}
 	}
 	return all
@@ -62,13 +63,13 @@ func (s relinkAdapter) replyTo(label int, calls *value.Call) relink.Reply {
 // Try implements relink.Sequence.
 func (s relinkAdapter) Try(r relink.Removal, edit relink.Edit) bool {
 	steps := slices.Clone(s.steps)
-	switch r.Left {
+	switch r.RemainingCalls {
 	case 0:
 		steps = slices.Delete(steps, r.From, r.To)
 	case 1:
 		steps[r.From].Times = 0 // a single call
 	default:
-		steps[r.From].Times = r.Left
+		steps[r.From].Times = r.RemainingCalls
 	}
 
 	// The arguments are edited during the run, since they depend on the candidate's own replies. old is the index that

@@ -32,7 +32,7 @@ func newReplayShrinker(r *runner.Runner, f *runner.Counterexample, b budget) *sh
 	p := &replayer{r: r}
 	s := newShrinker(p, r.Target, f, b)
 	r.Focus(f.Key)
-	r.Kept = p.savedStates
+	r.LiveStates = p.savedStates
 	r.Ended = s.exhausted
 
 	// Free the pages of the search's saved states, to make room for the replayer's.

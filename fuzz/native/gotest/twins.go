@@ -285,7 +285,7 @@ func (w *testWriter) writeTransfer(other string, wait func(int, time.Time)) {
 			use = w.fatalOnError("_, err := "+saved+".ReadFrom(v)", "Snapshot")
 		}
 		w.writeMethodCall(w.stateName, w.pkg.Snapshot, "", use)
-	case gotypes.IsStream(params[0].Type(), "WriteCloser"):
+	case gotypes.IsIOType(params[0].Type(), "WriteCloser"):
 		w.writeMethodCall(w.stateName, w.pkg.Snapshot, fmt.Sprintf("struct {\n%s\n%s\n}{&%s, %s(nil)}",
 			w.std("io", "Writer"), w.std("io", "Closer"), saved, w.std("io", "NopCloser")), "")
 	default:
@@ -297,7 +297,7 @@ func (w *testWriter) writeTransfer(other string, wait func(int, time.Time)) {
 	if c.ShortReads {
 		arg = w.std("testing/iotest", "OneByteReader") + "(" + arg + ")"
 	}
-	if gotypes.IsStream(t, "ReadCloser") {
+	if gotypes.IsIOType(t, "ReadCloser") {
 		arg = w.std("io", "NopCloser") + "(" + arg + ")"
 	} else if gotypes.IsByteSlice(t) {
 		arg = saved + ".Bytes()"

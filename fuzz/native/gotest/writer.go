@@ -169,7 +169,7 @@ func (w *testWriter) writeStart() {
 
 // writeNew writes a call of New, and declares a variable with the given name for the instance.
 func (w *testWriter) writeNew(name string) {
-	call := "New(" + w.arguments(w.pkg.New, w.scenario.Arg, w.pkg.Options) + ")"
+	call := "New(" + w.arguments(w.pkg.New, w.scenario.Arg, w.pkg.OmitsOptions) + ")"
 	if _, fails := gotypes.Results(w.pkg.New); !fails {
 		w.printf("%s := %s", name, call)
 		return

@@ -152,7 +152,7 @@ func (in *instrumenter) tap(d *ast.FuncDecl, name string, isNew bool) {
 	results := in.names(d.Type.Results)
 
 	enter := fmt.Sprintf("Enter(%s, %q, %s)", receiver, name, pointers(args))
-	if last := len(args) - 1; isNew && in.Options {
+	if last := len(args) - 1; isNew && in.OmitsOptions {
 		enter = fmt.Sprintf("EnterNew(&%s, %s)", args[last], pointers(args[:last]))
 	} else if isNew {
 		enter = fmt.Sprintf("EnterNew(nil, %s)", pointers(args))

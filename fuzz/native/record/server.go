@@ -43,7 +43,7 @@ type Applied struct {
 	Logs []Log
 	// Stale has the logs of earlier versions of the tests, and of tests beyond the limits.
 	Stale []Log
-	// NeedsRefresh is set by Suite.Kept if the search must wait for Suite.Refresh before it can pass.
+	// NeedsRefresh is set by Suite.Cached if the search must wait for Suite.Refresh before it can pass.
 	NeedsRefresh bool
 	// Tests counts the test functions that have applied entries.
 	Tests int

@@ -66,8 +66,8 @@ func (s *Suite) Record(ctx context.Context, o Options) (*Applied, error) {
 	return s.applied(k, statusInLimits), nil
 }
 
-// Kept returns all entries in the cache, or nil if the package was never recorded. It runs no test.
-func (s *Suite) Kept() *Applied {
+// Cached returns all entries in the cache, or nil if the package was never recorded. It runs no test.
+func (s *Suite) Cached() *Applied {
 	k, found := s.load()
 	if !found {
 		return nil

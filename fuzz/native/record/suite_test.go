@@ -31,7 +31,7 @@ func afterEdit(t *testing.T, test func(context.Context, *fakeSuite)) {
 		f := &fakeSuite{t: t, cacheDir: filepath.Join(t.TempDir(), "cache"), each: 25 * time.Second}
 		f.Suite = &Suite{taps: &Taps{Methods: []Tap{{}}}, names: strings.Fields("A B C D E"), run: f.runTest,
 			cache: usercache.At(f.cacheDir), key: "first", latestKey: "latest"}
-		f.want("nothing")(f.Kept(), nil)
+		f.want("nothing")(f.Cached(), nil)
 		f.want("ran=ABC fresh=ABC stale= [2 of 5 left]")(f.Record(t.Context(), Options{}))
 		f.key = "second"
 		test(t.Context(), f)
@@ -86,10 +86,10 @@ func (f *fakeSuite) searchOf(d time.Duration) context.Context {
 
 func TestSearchDoesNotShortenTheRecording(t *testing.T) {
 	afterEdit(t, func(ctx context.Context, f *fakeSuite) {
-		f.want("ran= fresh= stale=ABC unfinished")(f.Kept(), nil)
+		f.want("ran= fresh= stale=ABC unfinished")(f.Cached(), nil)
 		f.each = 35 * time.Second
 		f.want("ran=ABC fresh=ABC stale= [2 of 5 left]")(f.Refresh(ctx, Options{}))
-		f.want("ran= fresh=ABC stale= [2 of 5 left]")(f.Kept(), nil)
+		f.want("ran= fresh=ABC stale= [2 of 5 left]")(f.Cached(), nil)
 
 		// If the tests have really become slower, a cold run has fewer.
 		f.want("ran=AB fresh=AB stale= [3 of 5 left]")(f.Record(ctx, Options{}))
@@ -101,7 +101,7 @@ func TestStoppedRecordingIsResumed(t *testing.T) {
 		if _, err := f.Refresh(f.searchOf(30*time.Second), Options{}); err == nil {
 			f.t.Error("a stopped recording has no error")
 		}
-		f.want("ran=AB fresh=A stale=BC unfinished")(f.Kept(), nil)
+		f.want("ran=AB fresh=A stale=BC unfinished")(f.Cached(), nil)
 		f.want("ran=BC fresh=ABC stale= [2 of 5 left]")(f.Refresh(ctx, Options{}))
 	})
 }
@@ -111,7 +111,7 @@ func TestLateTestsTakeTurns(t *testing.T) {
 		f.key = "first"
 		f.RecordLate(f.searchOf(time.Second))
 		f.RecordLate(f.searchOf(30 * time.Second))
-		f.want("ran=DED fresh=ABC stale=E [1 of 5 left]")(f.Kept(), nil)
+		f.want("ran=DED fresh=ABC stale=E [1 of 5 left]")(f.Cached(), nil)
 		f.want("ran= fresh=ABC stale= [2 of 5 left]")(f.Record(ctx, Options{}))
 
 		f.key = "second"
@@ -122,7 +122,7 @@ func TestLateTestsTakeTurns(t *testing.T) {
 func TestRemovedTestsLeaveNoLogs(t *testing.T) {
 	afterEdit(t, func(ctx context.Context, f *fakeSuite) {
 		f.names = []string{"A", "X"}
-		f.want("ran= fresh= stale=A unfinished")(f.Kept(), nil)
+		f.want("ran= fresh= stale=A unfinished")(f.Cached(), nil)
 		f.want("ran=AX fresh=AX stale= []")(f.Refresh(ctx, Options{}))
 		f.want("ran= fresh=AX stale= []")(f.Record(ctx, Options{}))
 	})
@@ -133,7 +133,7 @@ func TestCorruptRecordingIsAMiss(t *testing.T) {
 		if err := os.Truncate(filepath.Join(f.cacheDir, "first.cached"), 100); err != nil {
 			f.t.Fatal(err)
 		}
-		f.want("nothing")(f.Kept(), nil)
+		f.want("nothing")(f.Cached(), nil)
 	})
 }
 
@@ -142,7 +142,7 @@ func TestStoppedCommandKeepsTheRecordingOfAnother(t *testing.T) {
 		unfinished, _ := f.load()
 		f.want("ran=ABC fresh=ABC stale= [2 of 5 left]")(f.Refresh(ctx, Options{}))
 		f.save(unfinished)
-		f.want("ran= fresh=ABC stale= [2 of 5 left]")(f.Kept(), nil)
+		f.want("ran= fresh=ABC stale= [2 of 5 left]")(f.Cached(), nil)
 	})
 }
 
@@ -157,8 +157,8 @@ func TestFailuresThatASearchMayCause(t *testing.T) {
 
 		f.key = "third"
 		f.alter = func(_ attempt, o *outcome) { *o = outcome{problem: "failed", portInUse: true} }
-		if _, err := f.Refresh(ctx, Options{}); !errors.Is(err, ErrPortInUse) || !f.Kept().NeedsRefresh {
-			f.t.Errorf("with a port in use, got the error %v and kept %+v", err, f.Kept())
+		if _, err := f.Refresh(ctx, Options{}); !errors.Is(err, ErrPortInUse) || !f.Cached().NeedsRefresh {
+			f.t.Errorf("with a port in use, got the error %v and kept %+v", err, f.Cached())
 		}
 	})
 }
@@ -172,7 +172,7 @@ func TestCopiesDisplaceNoTest(t *testing.T) {
 		}
 		f.want("ran=ABCA fresh=AC stale= [3 of 5 left]")(f.Record(ctx, Options{}))
 		f.RecordLate(ctx)
-		f.want("ran=BBDE fresh=AC stale=BDE []")(f.Kept(), nil)
+		f.want("ran=BBDE fresh=AC stale=BDE []")(f.Cached(), nil)
 	})
 }
 

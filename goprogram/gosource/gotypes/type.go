@@ -36,8 +36,8 @@ func IsStruct(t types.Type) bool { return Is[*types.Struct](t) }
 // IsError reports whether t is the type error.
 func IsError(t types.Type) bool { return types.Identical(t, types.Universe.Lookup("error").Type()) }
 
-// IsStream reports whether t is a type of package io with one of the given names, such as "Reader".
-func IsStream(t types.Type, names ...string) bool {
+// IsIOType reports whether t is a type of package io with one of the given names, such as "Reader".
+func IsIOType(t types.Type, names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return IsNamed(t, "io", name) })
 }
 

@@ -12,15 +12,15 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// BelowApply returns the user's function declarations and literals that applying an entry may run. The native search
-// measures its coverage in that code.
+// ReachableFromApply returns the user's function declarations and literals that applying an entry may run. The native
+// search measures its coverage in that code.
 //
 // Unlike Reach, it includes the callbacks of libraries, and excludes the code that only fills a table of handlers. An
 // interface or a function value can hold only what is mentioned in the result or in the setup, which is the machine's
 // creation and the packages' initializers. That leaves out most of a server.
 //
 // hasWorkers is set if the code sends on a channel, and then waits for an answer.
-func (c *Creation) BelowApply() (code []ast.Node, hasWorkers bool) {
+func (c *Creation) ReachableFromApply() (code []ast.Node, hasWorkers bool) {
 	s := c.source
 	g := &applyGraph{Source: s, raftPath: c.Raft, seen: map[any]bool{}, hooks: []*regexp.Regexp{decodingHook}}
 
@@ -91,8 +91,8 @@ var (
 	}
 )
 
-// applyGraph is the state of one call of BelowApply. It builds a call graph in the manner of rapid type analysis: an
-// indirect call reaches only the types and function values that reached code mentions.
+// applyGraph is the state of one call of ReachableFromApply. It builds a call graph in the manner of rapid type
+// analysis: an indirect call reaches only the types and function values that reached code mentions.
 type applyGraph struct {
 	*Source
 	// raftPath is the import path of the machine's package raft.

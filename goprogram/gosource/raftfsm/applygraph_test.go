@@ -50,7 +50,7 @@ func TestBelowApply(t *testing.T) {
 			func used() {}; func unused() {}; func lockstepFSM(testing.TB) *T { return New() }`)
 		own := s.Root.Types.Scope().Lookup(Function).(*types.Func)
 
-		code, hasWorkers := s.Created(own, "").BelowApply()
+		code, hasWorkers := s.CreationOf(own, "").ReachableFromApply()
 		if hasWorkers != strings.HasPrefix(c.name, "worker") {
 			t.Errorf("%s: hasWorkers is %t", c.name, hasWorkers)
 		}

@@ -43,7 +43,8 @@ func (s *Source) constructorsOf(wanted *types.Named, pkg *types.Package) (all []
 	}
 
 	slices.SortStableFunc(all, func(a, b *types.Func) int {
-		return cmp.Or(cmp.Compare(len(a.Name()), len(b.Name())), cmp.Compare(len(requiredParams(a)), len(requiredParams(b))))
+		return cmp.Or(cmp.Compare(len(a.Name()), len(b.Name())), cmp.Compare(len(requiredParams(a)),
+			len(requiredParams(b))))
 	})
 	return all
 }

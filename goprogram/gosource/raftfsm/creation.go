@@ -37,9 +37,10 @@ type Creation struct {
 // DynamicName returns the machine's type as fmt's %T does, without a star and type arguments.
 func (m *Machine) DynamicName() string { return m.Type.Obj().Pkg().Name() + "." + m.Name() }
 
-// Created returns the Creation of own, the result of TestFunction, and makes the package of its first applier the Root.
-// It returns nil if own has a wrong signature. dynamicName is the type that own returned in an earlier run, or "".
-func (s *Source) Created(own *types.Func, dynamicName string) *Creation {
+// CreationOf returns the Creation of own, the result of TestFunction, and makes the package of its first applier the
+// Root. It returns nil if own has a wrong signature. dynamicName is the type that own returned in an earlier run, or
+// "".
+func (s *Source) CreationOf(own *types.Func, dynamicName string) *Creation {
 	results, _ := gotypes.Results(own)
 	isCallable := takesTest(own) && own.Signature().TypeParams() == nil
 	if !isCallable || len(results) != 1 || !types.IsInterface(results[0]) && s.machineOf(results[0]) == nil {
@@ -78,9 +79,9 @@ func (s *Source) Created(own *types.Func, dynamicName string) *Creation {
 	return c
 }
 
-// Named returns the machine of a built module, given the names in its metadata. It returns nil if the source lacks one
-// of them. Find could choose another machine or constructor, since the host compiles other files.
-func (s *Source) Named(typeName, constructor string) *Machine {
+// MachineNamed returns the machine of a built module, given the names in its metadata. It returns nil if the source
+// lacks one of them. Find could choose another machine or constructor, since the host compiles other files.
+func (s *Source) MachineNamed(typeName, constructor string) *Machine {
 	if constructor == Function && s.userFunction() != nil {
 		m, _ := s.machineReturnedBy(s.userFunction())
 		return m
@@ -97,8 +98,8 @@ func (s *Source) Named(typeName, constructor string) *Machine {
 	return m
 }
 
-// Adapted returns the Creation of a machine whose adapter is in the root package.
-func (m *Machine) Adapted() *Creation {
+// AdapterCreation returns the Creation of a machine whose adapter is in the root package.
+func (m *Machine) AdapterCreation() *Creation {
 	s := m.source
 	c := &Creation{Function: s.Root.Types.Scope().Lookup(AdapterNew).(*types.Func), Result: m,
 		Raft: m.logType.Obj().Pkg().Path(), source: s, code: s.Reach(m.Constructor)}
@@ -124,7 +125,7 @@ func (c *Creation) Machines() []*Machine {
 
 // TestFunction returns the lockstepFSM in a test file, or nil. The package may have another one for WebAssembly.
 func (s *Source) TestFunction() *types.Func {
-	for _, p := range s.Users {
+	for _, p := range s.UserPackages {
 		if own, ok := p.Types.Scope().Lookup(Function).(*types.Func); ok && s.IsTest(own.Pos()) {
 			return own
 		}
@@ -134,7 +135,7 @@ func (s *Source) TestFunction() *types.Func {
 
 // machines returns the machines of all the user's packages, including the tests' mocks.
 func (s *Source) machines() (all []*Machine) {
-	for _, p := range s.Users {
+	for _, p := range s.UserPackages {
 		for _, n := range gotypes.Objects[*types.TypeName](p.Types) {
 			if m := s.machineOf(n.Type()); m != nil && !n.IsAlias() {
 				all = append(all, m)
@@ -189,10 +190,10 @@ func (c *Creation) findAppliers(all []*Machine) {
 // handlers and the types of command that only the tests have, and the adapter, which may implement an interface too.
 func (c *Creation) Kinds() []Branch { return c.choice(c.source.Branches) }
 
-// WidestChoice is like Kinds, for Source.WidestChoice.
-func (c *Creation) WidestChoice() []Branch { return c.choice(c.source.WidestChoice) }
+// LargestDispatch is like Kinds, for Source.LargestDispatch.
+func (c *Creation) LargestDispatch() []Branch { return c.choice(c.source.LargestDispatch) }
 
-// choice implements Kinds and WidestChoice. find returns the branches of one Apply or ApplyBatch.
+// choice implements Kinds and LargestDispatch. find returns the branches of one Apply or ApplyBatch.
 func (c *Creation) choice(find func(apply *types.Func) []Branch) []Branch {
 	s := c.source
 	for _, m := range c.Appliers {

@@ -41,10 +41,10 @@ func (s *Source) Branches(apply *types.Func) []Branch {
 	return d.withOtherSwitches(d.largestIn(apply))
 }
 
-// WidestChoice is like Branches, but returns the largest dispatch alone, without other switches. That may also be a
+// LargestDispatch is like Branches, but returns the largest dispatch alone, without other switches. That may also be a
 // call through an interface to one of several stores. Kinds are a guess, so a search that has succeeded in enough of
 // these branches passes too.
-func (s *Source) WidestChoice(apply *types.Func) []Branch {
+func (s *Source) LargestDispatch(apply *types.Func) []Branch {
 	return s.newDispatchFinder().largestIn(apply)
 }
 

@@ -120,7 +120,7 @@ func TestBranches(t *testing.T) {
 			if got := branchNames(s.Branches(apply)); got != c.want {
 				t.Errorf("the branches are %s, want %s", got, c.want)
 			}
-			if got, want := branchNames(s.WidestChoice(apply)), cmp.Or(c.widest, c.want); got != want {
+			if got, want := branchNames(s.LargestDispatch(apply)), cmp.Or(c.widest, c.want); got != want {
 				t.Errorf("the widest choice is %s, want %s", got, want)
 			}
 		})

@@ -57,7 +57,7 @@ func (m *Machine) fieldTypes() (all []*types.Named) {
 			continue
 		}
 
-		for _, p := range m.source.Users {
+		for _, p := range m.source.UserPackages {
 			for _, name := range gotypes.Objects[*types.TypeName](p.Types) {
 				t, isNamed := name.Type().(*types.Named)
 				if isNamed && t.TypeParams() == nil && types.Implements(types.NewPointer(t), methods) {

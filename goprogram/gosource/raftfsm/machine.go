@@ -127,9 +127,9 @@ func (s *Source) machineOf(t types.Type) *Machine {
 	return m
 }
 
-// Likeliest returns the machine that lockstepFSM returns, or else the only candidate, or nil. Unlike Find, it does not
-// check whether the machine can run, so it serves to write an outline.
-func (s *Source) Likeliest() *Machine {
+// LikeliestMachine returns the machine that lockstepFSM returns, or else the only candidate, or nil. Unlike Find, it
+// does not check whether the machine can run, so it serves to write an outline.
+func (s *Source) LikeliestMachine() *Machine {
 	if own := s.userFunction(); own != nil {
 		if m, _ := s.machineReturnedBy(own); m != nil {
 			return m
@@ -141,10 +141,10 @@ func (s *Source) Likeliest() *Machine {
 	return nil
 }
 
-// Decisive returns the declarations that decide whether Find refuses the machine. If they have no type errors, a
+// RefusalCode returns the declarations that decide whether Find refuses the machine. If they have no type errors, a
 // refusal holds even for a package that does not compile. If no constructor can be called, the constructors alone
 // decide, and the other code only selects the message.
-func (m *Machine) Decisive() []ast.Node {
+func (m *Machine) RefusalCode() []ast.Node {
 	all := m.constructors()
 	isCallable := func(fn *types.Func) bool { return m.whyUncallable(fn) == "" }
 	if m.Constructor == nil && len(all) > 0 && !slices.ContainsFunc(all, isCallable) {
@@ -182,7 +182,8 @@ func (m *Machine) Untested() (clauses []string) {
 	s := m.source
 	isOutside := func(fn *types.Func) bool { return s.usesFiles(effects.Yes)(fn) || usesHost.MatchString(fn.FullName()) }
 	if _, fn := s.firstCall(s.reachWith(s.Reach(m.Constructor), m.Apply, m.ApplyBatch), isOutside); fn != nil {
-		clauses = append(clauses, "Apply reaches "+qualifiedName(fn)+", which may differ between your replicas but not here")
+		clauses = append(clauses,
+			"Apply reaches "+qualifiedName(fn)+", which may differ between your replicas but not here")
 	}
 	return clauses
 }
@@ -233,7 +234,7 @@ func isSnapshot(fn *types.Func) bool {
 
 // isRestore reports whether fn has the signature of raft.FSM's Restore.
 func isRestore(fn *types.Func) bool {
-	return hasArity(fn, 1, 1) && gotypes.IsStream(paramOf(fn), "ReadCloser") && gotypes.IsError(resultOf(fn))
+	return hasArity(fn, 1, 1) && gotypes.IsIOType(paramOf(fn), "ReadCloser") && gotypes.IsError(resultOf(fn))
 }
 
 // fieldOf returns an exported field of t, or nil.

@@ -23,7 +23,7 @@ func isDatabase(fn *types.Func) bool {
 
 // usesFiles returns a predicate for the functions that use files directly, and not through a database, with at least
 // the given answer.
-func (s *Source) usesFiles(least effects.Answer) func(*types.Func) bool {
+func (s *Source) usesFiles(least effects.Certainty) func(*types.Func) bool {
 	return func(fn *types.Func) bool { return !isDatabase(fn) && s.OfLibrary(effects.Files, fn) >= least }
 }
 

@@ -43,7 +43,7 @@ func (c *Creation) Variables() (variables []*types.Var) {
 	// A variable stays a candidate if it may be written or may escape, other than by a lazy initialization.
 	graph := s.Within(scope)
 	lazy, changes := s.lazyCode(graph, code), map[*types.Var]bool{}
-	for _, site := range graph.Sites(effects.Writes|effects.Keeps, s.afterInitialization(code)...) {
+	for _, site := range graph.Sites(effects.Writes|effects.Escapes, s.afterInitialization(code)...) {
 		changes[site.Variable] = changes[site.Variable] || !anyHas(lazy, site.Pos)
 	}
 	return slices.DeleteFunc(variables, func(v *types.Var) bool { return !changes[v] && s.Failure == nil })

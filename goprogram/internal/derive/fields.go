@@ -46,7 +46,7 @@ func (d *Deriver) structShape(t types.Type) clientjson.Shape {
 			s.Name = d.TypeName(t)
 		default:
 			s.Fields = append(s.Fields, clientjson.Field{Name: f.Name, Path: path, Quoted: f.IsQuoted,
-				Shape: d.Shape(f.Type()), Always: d.Writes && !f.MayBeOmitted})
+				Shape: d.Shape(f.Type()), Always: d.ForMarshal && !f.MayBeOmitted})
 		}
 	}
 	return s

@@ -23,9 +23,9 @@ type Deriver struct {
 	Source
 	// Table has the shapes so far. A clientjson.Ref is an index into its Shapes.
 	Table clientjson.Table
-	// Writes selects the JSON that json.Marshal writes. Otherwise the shapes describe the JSON that json.Unmarshal
+	// ForMarshal selects the JSON that json.Marshal writes. Otherwise the shapes describe the JSON that json.Unmarshal
 	// accepts.
-	Writes bool
+	ForMarshal bool
 	// shapeTypes has the Go type of each shape in Table, or nil for a shape that stands for no type.
 	shapeTypes []types.Type
 }
@@ -64,11 +64,11 @@ func (d *Deriver) newShape(t types.Type) clientjson.Shape {
 		return clientjson.Shape{Kind: clientjson.Raw, Name: "json.RawMessage"}
 	case gotypes.IsNamed(t, "encoding/json", "Number"):
 		return clientjson.Shape{Kind: clientjson.Number, Name: "json.Number"}
-	case d.Writes && gotypes.HasMarshaler(t):
+	case d.ForMarshal && gotypes.HasMarshaler(t):
 		return d.marshalerShape(t)
-	case d.Writes && gotypes.Hook(t, "AppendText") != nil:
+	case d.ForMarshal && gotypes.Hook(t, "AppendText") != nil:
 		return clientjson.Shape{Kind: clientjson.Text, Name: d.TypeName(t)}
-	case !d.Writes && gotypes.Unmarshaler(t) != nil:
+	case !d.ForMarshal && gotypes.Unmarshaler(t) != nil:
 		return d.unmarshalerShape(t)
 	}
 
@@ -85,7 +85,7 @@ func (d *Deriver) newShape(t types.Type) clientjson.Shape {
 	case *types.Array:
 		return clientjson.Shape{Kind: clientjson.Array, Elem: d.Shape(u.Elem()), Len: int(u.Len())}
 	case *types.Map:
-		if (d.Writes && gotypes.HasMarshaler(u.Key())) || gotypes.Hook(u.Key(), "UnmarshalText") != nil {
+		if (d.ForMarshal && gotypes.HasMarshaler(u.Key())) || gotypes.Hook(u.Key(), "UnmarshalText") != nil {
 			return clientjson.Shape{Kind: clientjson.Map, Key: d.Shape(u.Key()), Elem: d.Shape(u.Elem())}
 		}
 		if gotypes.IsBasicWith(u.Key(), types.IsString|types.IsInteger) { // UnmarshalJSON alone has no effect on a key
@@ -94,7 +94,7 @@ func (d *Deriver) newShape(t types.Type) clientjson.Shape {
 	case *types.Struct:
 		return d.structShape(t)
 	case *types.Interface:
-		if u.NumMethods() == 0 || d.Writes {
+		if u.NumMethods() == 0 || d.ForMarshal {
 			return clientjson.Shape{Kind: clientjson.Any}
 		}
 	}
@@ -103,7 +103,7 @@ func (d *Deriver) newShape(t types.Type) clientjson.Shape {
 
 // hasOwnJSON reports whether t has a marshaler if d.Writes is set, and otherwise whether it has an unmarshaler.
 func (d *Deriver) hasOwnJSON(t types.Type) bool {
-	if d.Writes {
+	if d.ForMarshal {
 		return gotypes.HasMarshaler(t)
 	}
 	return gotypes.Unmarshaler(t) != nil

@@ -5,7 +5,7 @@
 //
 //	graph.go    builds SSA for the user's packages, and their call graph
 //	pointsto.go points-to sets: the abstract locations that a value may refer to
-//	summary.go  Writes, Reports and Keeps: a summary of each function, computed to a fixed point
+//	summary.go  Writes, Reports and Escapes: a summary of each function, computed to a fixed point
 //	call.go     the effects of one call, for that summary
 //	external.go Locks, Files, Clock and Randomness, by reachability in the call graph
 //	library.go  functions without a body: the table of libraries, then naming conventions

@@ -16,9 +16,9 @@ const (
 	Writes Effect = 1 << iota
 	// Reports is a write that only says what happened. It stores an error, or changes a logger, metric or trace.
 	Reports
-	// Keeps lets a reference to such data escape to where the analysis cannot follow it, so other code may write
+	// Escapes lets a reference to such data escape to where the analysis cannot follow it, so other code may write
 	// through it.
-	Keeps
+	Escapes
 
 	// Locks synchronizes with other goroutines, by a lock, a channel or an atomic operation.
 	Locks
@@ -30,15 +30,15 @@ const (
 	Randomness
 )
 
-// Changes are the effects that modify data, as opposed to Keeps, which only allows a later modification.
+// Changes are the effects that modify data, as opposed to Escapes, which only allows a later modification.
 const Changes = Writes | Reports
 
-// Answer says whether code has an effect. Answers are ordered, so a caller states its bias in one comparison.
-type Answer uint8
+// Certainty says whether code has an effect. Answers are ordered, so a caller states its bias in one comparison.
+type Certainty uint8
 
 const (
 	// No means that no path through the source has the effect.
-	No Answer = iota
+	No Certainty = iota
 	// Unlikely means that the source does not show the effect, and that a name speaks against it.
 	Unlikely
 	// Unknown means that the source neither shows the effect nor excludes it.
@@ -52,10 +52,10 @@ const (
 // Site is a place at which code may have an effect.
 type Site struct {
 	Effect Effect
-	Answer Answer
-	// Pos is in the user's code. For Writes, Reports and Keeps it is within the nodes that were passed to Sites.
+	Answer Certainty
+	// Pos is in the user's code. For Writes, Reports and Escapes it is within the nodes that were passed to Sites.
 	Pos token.Pos
-	// InCall is set if a callee has the effect Writes, Reports or Keeps. Pos is then the call's opening parenthesis.
+	// InCall is set if a callee has the effect Writes, Reports or Escapes. Pos is then the call's opening parenthesis.
 	InCall bool
 	// Variable is the package variable, parameter or receiver through which the code reaches the data, or nil.
 	Variable *types.Var
@@ -79,7 +79,7 @@ func (g *Graph) Sites(wanted Effect, code ...ast.Node) (sites []Site) {
 }
 
 func (g *Graph) sitesOf(wanted Effect, code []ast.Node) (sites []Site) {
-	if wanted&(Changes|Keeps) != 0 {
+	if wanted&(Changes|Escapes) != 0 {
 		for _, n := range code {
 			sites = append(sites, g.writesIn(n)...)
 		}
@@ -96,7 +96,7 @@ func (g *Graph) sitesOf(wanted Effect, code []ast.Node) (sites []Site) {
 }
 
 // Of answers whether code has any of the wanted effects.
-func (g *Graph) Of(wanted Effect, code ...ast.Node) (answer Answer) {
+func (g *Graph) Of(wanted Effect, code ...ast.Node) (answer Certainty) {
 	for _, site := range g.Sites(wanted, code...) {
 		answer = max(answer, site.Answer)
 	}

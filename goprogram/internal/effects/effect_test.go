@@ -92,7 +92,7 @@ var answerNames = []string{No: "No", Unlikely: "Unlikely", Unknown: "Unknown", L
 // example is the body of a method f of T, with further declarations.
 type example struct {
 	name, body, rest string
-	want             Answer
+	want             Certainty
 }
 
 func checkExamples(t *testing.T, effect Effect, examples []example) {
@@ -182,7 +182,7 @@ func TestReports(t *testing.T) {
 
 func TestKeeps(t *testing.T) {
 	const table = "var table map[int]*item\n"
-	checkExamples(t, Keeps, []example{
+	checkExamples(t, Escapes, []example{
 		{name: "in the state", body: "t.items = table", rest: table, want: Yes},
 		{name: "by a helper", body: "t.adopt(table)", want: Yes,
 			rest: table + "func (t *T) adopt(m map[int]*item) { t.items = m }"},

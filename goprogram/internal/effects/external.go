@@ -25,9 +25,9 @@ type externalWalk struct {
 	*Graph
 	queue []visit
 	// seen has the highest certainty with which each function has been queued.
-	seen map[*ssa.Function]Answer
+	seen map[*ssa.Function]Certainty
 	// encoded has the highest certainty with which each type has been passed to reachEncoders.
-	encoded map[types.Type]Answer
+	encoded map[types.Type]Certainty
 	// sites is the result so far.
 	sites []Site
 }
@@ -46,16 +46,16 @@ type route struct {
 	// pos is the position of the instruction. A synthetic wrapper has no positions, and uses that of its caller.
 	pos token.Pos
 	// certainty is the lowest certainty of the calls on the way. It caps the answers of the sites.
-	certainty Answer
+	certainty Certainty
 }
 
-func (r route) atMost(certainty Answer) route {
+func (r route) atMost(certainty Certainty) route {
 	return route{pos: r.pos, certainty: min(r.certainty, certainty)}
 }
 
 // externalSites returns the sites of the external effects that code reaches.
 func (g *Graph) externalSites(code []ast.Node) []Site {
-	w := &externalWalk{Graph: g, seen: map[*ssa.Function]Answer{}, encoded: map[types.Type]Answer{}}
+	w := &externalWalk{Graph: g, seen: map[*ssa.Function]Certainty{}, encoded: map[types.Type]Certainty{}}
 	for _, n := range code {
 		for _, fn := range g.functionsIn(n) {
 			w.queue = append(w.queue, visit{fn: fn, part: n, from: route{pos: fn.Pos(), certainty: Yes}})

@@ -116,7 +116,7 @@ func (g *Graph) resolveCalls() {
 // createPackages creates the SSA packages. Libraries get no syntax, so their functions have no bodies.
 func (p *Program) createPackages() {
 	p.ssa = ssa.NewProgram(p.Fset, ssa.InstantiateGenerics)
-	for _, user := range p.Users {
+	for _, user := range p.UserPackages {
 		for _, imported := range user.Types.Imports() {
 			if p.ssa.Package(imported) == nil {
 				p.ssa.CreatePackage(imported, nil, nil, true)
@@ -209,7 +209,7 @@ type callee struct {
 	*ssa.Function
 	// certainty caps the answers for the function's effects at this call. It is Yes, or Unknown if the edge of the call
 	// graph may be spurious.
-	certainty Answer
+	certainty Certainty
 }
 
 // calleesOf returns the functions that a call may run, if the source shows any.

@@ -64,11 +64,11 @@ type writeGuess struct {
 	// target is the index of the argument that is most likely to be written. The receiver counts as the first.
 	target int
 	// writesTarget answers for the memory that is reachable from that argument.
-	writesTarget Answer
+	writesTarget Certainty
 	// writesOthers answers for the memory that is reachable from the other arguments.
-	writesOthers Answer
+	writesOthers Certainty
 	// writesElsewhere answers for memory that no argument leads to, such as the library's own variables.
-	writesElsewhere Answer
+	writesElsewhere Certainty
 	// returnsCopy is set if the result is fresh memory, and no alias of an argument.
 	returnsCopy bool
 }
@@ -119,7 +119,7 @@ func isReporter(fn *types.Func) bool {
 }
 
 // OfLibrary answers whether a function without a body has one effect, which is Locks, Files, Clock or Randomness.
-func (p *Program) OfLibrary(effect Effect, fn *types.Func) Answer {
+func (p *Program) OfLibrary(effect Effect, fn *types.Func) Certainty {
 	path, name := pathOf(fn), fn.Name()
 	if owner := gotypes.Receiver(fn); owner != nil {
 		name = owner.Obj().Name() + "." + name
@@ -183,7 +183,7 @@ func (p *Program) mayRead(effect Effect, path string, seen map[string]bool) bool
 func (p *Program) isStandard(path string) bool {
 	host, _, _ := strings.Cut(path, "/")
 	isUsers := func(user *gosource.Checked) bool { return user.ImportPath == path }
-	return !strings.Contains(host, ".") && !slices.ContainsFunc(p.Users, isUsers)
+	return !strings.Contains(host, ".") && !slices.ContainsFunc(p.UserPackages, isUsers)
 }
 
 // pathOf returns the import path of the package of fn, or "" for error.Error.

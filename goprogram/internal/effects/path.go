@@ -162,7 +162,10 @@ func (g *Graph) resultPaths(fn *ssa.Function) []accessPath {
 			}
 		}
 	}
-	g.resultPathCache[fn] = slices.DeleteFunc(t.paths, func(p accessPath) bool { return indexOf(fn.Params, p.base) < 0 })
+	g.resultPathCache[fn] = slices.DeleteFunc(t.paths, func(p accessPath) bool {
+		return indexOf(fn.Params,
+			p.base) < 0
+	})
 	return g.resultPathCache[fn]
 }
 

@@ -31,10 +31,10 @@ func (loc location) isFresh() bool {
 }
 
 // pointsToSet has the locations that a value may refer to, each with the certainty that it does.
-type pointsToSet map[location]Answer
+type pointsToSet map[location]Certainty
 
 // add adds the locations of other, with their answers capped at certainty. It reports whether o has changed.
-func (o pointsToSet) add(other pointsToSet, certainty Answer) (changed bool) {
+func (o pointsToSet) add(other pointsToSet, certainty Certainty) (changed bool) {
 	for loc, answer := range other {
 		if answer = min(answer, certainty); answer > o[loc] {
 			o[loc] = answer
@@ -48,7 +48,7 @@ func (o pointsToSet) add(other pointsToSet, certainty Answer) (changed bool) {
 type pointsToTable map[ssa.Value]pointsToSet
 
 // merge adds o to the set of v in t, and sets f.changed if that set has grown.
-func (f *funcAnalysis) merge(t pointsToTable, v ssa.Value, o pointsToSet, certainty Answer) {
+func (f *funcAnalysis) merge(t pointsToTable, v ssa.Value, o pointsToSet, certainty Certainty) {
 	if len(o) == 0 {
 		return
 	}
@@ -59,7 +59,7 @@ func (f *funcAnalysis) merge(t pointsToTable, v ssa.Value, o pointsToSet, certai
 }
 
 // addPointsTo records that v may refer to the locations o. A number or a string refers to nothing that can change.
-func (f *funcAnalysis) addPointsTo(v ssa.Value, o pointsToSet, certainty Answer) {
+func (f *funcAnalysis) addPointsTo(v ssa.Value, o pointsToSet, certainty Certainty) {
 	if !gotypes.Is[*types.Basic](v.Type()) {
 		f.merge(f.values, v, o, certainty)
 	}
@@ -119,7 +119,7 @@ func (f *funcAnalysis) reachable(o pointsToSet) pointsToSet {
 // The fields and elements of fresh memory are not told apart, and the copy of a struct often gets a map of its own
 // before that map is written. So only a variable that is assigned once is certain. SSA keeps captured variables, and
 // parameters that are structs, in such variables.
-func certaintyOf(store *ssa.Store) Answer {
+func certaintyOf(store *ssa.Store) Certainty {
 	_, isVariable := store.Addr.(*ssa.Alloc)
 	_, isParameter := store.Val.(*ssa.Parameter)
 	isStruct := gotypes.IsStruct(store.Val.Type())

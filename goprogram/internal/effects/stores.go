@@ -91,7 +91,8 @@ func (f *Fields) Assignments(field *types.Var) (all []Assignment) {
 				}
 			case ssa.CallInstruction, *ssa.MakeInterface:
 				if pos := f.positions[user]; !isStruct {
-					all = append(all, Assignment{Pos: pos, From: pos, InNewStruct: isInFreshStruct(selection), IsMade: true})
+					all = append(all, Assignment{Pos: pos, From: pos, InNewStruct: isInFreshStruct(selection),
+						IsMade: true})
 				}
 			}
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/ordered"
 )
 
-// The effects Writes, Reports and Keeps come from function summaries. A flow-insensitive points-to analysis of one
+// The effects Writes, Reports and Escapes come from function summaries. A flow-insensitive points-to analysis of one
 // function finds which locations it writes, and which escape. A caller applies that summary to its own arguments. For
 // recursion, a worklist repeats this until no summary grows.
 
@@ -25,7 +25,7 @@ type position struct {
 	inCall bool
 }
 
-// memoryEffect is the effect Writes, Reports or Keeps on one location.
+// memoryEffect is the effect Writes, Reports or Escapes on one location.
 type memoryEffect struct {
 	effect Effect
 	location
@@ -34,9 +34,9 @@ type memoryEffect struct {
 // summary describes a function to its callers. None of its locations is fresh memory.
 type summary struct {
 	// sites has the effects at each position of the function.
-	sites map[position]map[memoryEffect]Answer
+	sites map[position]map[memoryEffect]Certainty
 	// visible has the effects of all sites that a caller can observe.
-	visible map[memoryEffect]Answer
+	visible map[memoryEffect]Certainty
 	// results has the locations that the results may point to.
 	results pointsToSet
 	// resultContents has the locations that are reachable from a result that is fresh memory.
@@ -57,7 +57,7 @@ func (g *Graph) solve(functions []*ssa.Function) {
 	}
 }
 
-// writesIn returns the sites of Writes, Reports and Keeps in n.
+// writesIn returns the sites of Writes, Reports and Escapes in n.
 func (g *Graph) writesIn(n ast.Node) (sites []Site) {
 	functions := g.functionsIn(n)
 	g.solve(functions)
@@ -91,7 +91,8 @@ func variableOf(value ssa.Value) (v *types.Var) {
 // summaryOf returns the summary of fn, and computes it on the first call. A recursive call gets the incomplete summary.
 func (g *Graph) summaryOf(fn *ssa.Function) *summary {
 	if g.summaries[fn] == nil {
-		g.summaries[fn] = &summary{sites: map[position]map[memoryEffect]Answer{}, visible: map[memoryEffect]Answer{},
+		g.summaries[fn] = &summary{sites: map[position]map[memoryEffect]Certainty{},
+			visible: map[memoryEffect]Certainty{},
 			results: pointsToSet{}, resultContents: pointsToSet{}}
 		g.summarize(fn)
 	}
@@ -182,30 +183,30 @@ func (f *funcAnalysis) step(instr ssa.Instruction) {
 }
 
 // recordEffect records an effect on the locations o at the current position. An effect on fresh memory is dropped.
-func (f *funcAnalysis) recordEffect(effect Effect, o pointsToSet, certainty Answer) {
+func (f *funcAnalysis) recordEffect(effect Effect, o pointsToSet, certainty Certainty) {
 	for loc, answer := range o {
 		if answer = min(answer, certainty); loc.isFresh() || answer == No {
 			continue
 		}
 		if f.sites[f.at] == nil {
-			f.sites[f.at] = map[memoryEffect]Answer{}
+			f.sites[f.at] = map[memoryEffect]Certainty{}
 		}
 		c := memoryEffect{effect: effect, location: loc}
 		f.sites[f.at][c] = max(f.sites[f.at][c], answer)
 
 		// Only the function that reaches a package variable names it. Its callers see an effect on the zero location,
-		// and no Keeps.
+		// and no Escapes.
 		if _, isGlobal := loc.value.(*ssa.Global); isGlobal {
 			c.location = location{}
 		}
-		if f.isOwn(c.location) || c.value == nil && effect != Keeps {
+		if f.isOwn(c.location) || c.value == nil && effect != Escapes {
 			f.visible[c] = max(f.visible[c], answer)
 		}
 	}
 }
 
 // store records the effects of storing value at an address, in a map or in a channel.
-func (f *funcAnalysis) store(address, value ssa.Value, certainty Answer) {
+func (f *funcAnalysis) store(address, value ssa.Value, certainty Certainty) {
 	// Storing an error only reports a failure, unless it goes into a map or a slice: that is data which the program
 	// keeps.
 	effect := Writes
@@ -219,12 +220,12 @@ func (f *funcAnalysis) store(address, value ssa.Value, certainty Answer) {
 
 // addReference records that the locations holder now refer to the locations held. The analysis tracks the contents only
 // of fresh memory, so with any other holder, held escapes.
-func (f *funcAnalysis) addReference(holder, held pointsToSet, certainty Answer) {
+func (f *funcAnalysis) addReference(holder, held pointsToSet, certainty Certainty) {
 	for loc := range holder {
 		if loc.isFresh() {
 			f.merge(f.contents, loc.value, held, certainty)
 		} else {
-			f.recordEffect(Keeps, f.reachable(held), Yes)
+			f.recordEffect(Escapes, f.reachable(held), Yes)
 		}
 	}
 }
@@ -242,15 +243,15 @@ func (f *funcAnalysis) recordReturn(v ssa.Value) {
 	// A library or a client may call a literal or a method, so its result may escape to code outside the source.
 	hasUnknownCallers := f.fn.Parent() != nil || f.fn.Signature.Recv() != nil
 	if hasUnknownCallers {
-		f.recordEffect(Keeps, f.reachable(direct), Unknown)
+		f.recordEffect(Escapes, f.reachable(direct), Unknown)
 	}
 
 	for loc, answer := range direct {
 		switch _, isGlobal := loc.value.(*ssa.Global); {
 		case loc.isFresh():
 			held := f.reachable(pointsToSet{loc: answer})
-			f.recordEffect(Keeps, held, Yes)
-			maps.DeleteFunc(held, func(loc location, _ Answer) bool { return loc.isFresh() || !f.isOwn(loc) })
+			f.recordEffect(Escapes, held, Yes)
+			maps.DeleteFunc(held, func(loc location, _ Certainty) bool { return loc.isFresh() || !f.isOwn(loc) })
 			f.resultContents.add(held, Unknown)
 		case isGlobal && hasUnknownCallers:
 			// The variable has escaped above. If the summary named it, each call through an interface would point to
@@ -286,7 +287,7 @@ func indexOf[V ssa.Value](list []V, v ssa.Value) int {
 
 // applySummary records the effects of a callee in terms of the caller's locations, with their answers capped at
 // certainty. Unless result is nil, it also records the points-to set of the result.
-func (f *funcAnalysis) applySummary(callee *ssa.Function, result *ssa.Call, bind binder, certainty Answer) {
+func (f *funcAnalysis) applySummary(callee *ssa.Function, result *ssa.Call, bind binder, certainty Certainty) {
 	s := f.summaryOf(callee)
 	if n := len(s.dependents); n == 0 || s.dependents[n-1] != f.fn {
 		s.dependents = append(s.dependents, f.fn)
@@ -309,9 +310,9 @@ func (f *funcAnalysis) applySummary(callee *ssa.Function, result *ssa.Call, bind
 		// What escapes in the callee may have been stored in an argument that is fresh memory here, such as a
 		// transaction.
 		for written := range s.visible {
-			if c.effect == Keeps && written.effect == Writes && written.value != nil && written.value != c.value {
+			if c.effect == Escapes && written.effect == Writes && written.value != nil && written.value != c.value {
 				holder := maps.Clone(bind(written.value))
-				maps.DeleteFunc(holder, func(loc location, _ Answer) bool { return !loc.isFresh() })
+				maps.DeleteFunc(holder, func(loc location, _ Certainty) bool { return !loc.isFresh() })
 				f.addReference(holder, actual(c.location), Unknown)
 			}
 		}

@@ -25,7 +25,8 @@ func TestDirectivesDescribeTheLastBytes(t *testing.T) {
 		"a int":                 `no commands`,
 	} {
 		p := newTestProgram(t, directedTypes+"func (f *FSM) Apply("+params+") {}")
-		expectDescription(t, p.Directed(p.apply, p.params, []Directive{p.directive(command.JSON, "Put")}), want)
+		expectDescription(t, p.MethodFromDirectives(p.apply, p.params, []Directive{p.directive(command.JSON, "Put")}),
+			want)
 	}
 }
 
@@ -35,7 +36,7 @@ func TestEachDirectiveIsAForm(t *testing.T) {
 	withKind.Kind, withKind.KindName = new(byte(9)), "kindPut"
 
 	// The imported library for MessagePack ignores JSON tags.
-	m := p.Directed(p.apply, p.params,
+	m := p.MethodFromDirectives(p.apply, p.params,
 		[]Directive{withKind, p.directive(command.JSON, "Put"), p.directive(command.MessagePack, "Put")})
 	expectDescription(t, m, `
 		kindPut: 09+gob(Put{Key string})
@@ -47,16 +48,16 @@ func TestEachDirectiveIsAForm(t *testing.T) {
 func TestCarries(t *testing.T) {
 	p := newTestProgram(t, directedTypes+"func (f *FSM) Apply([]byte) {}")
 	for name, want := range map[string]bool{"Put": true, "Empty": true, "Private": false, "Callback": false} {
-		if got := p.Carries(p.directive(command.JSON, name)); got != want {
+		if got := p.CanEncode(p.directive(command.JSON, name)); got != want {
 			t.Errorf("JSON carries %s: got %t", name, got)
 		}
 	}
 
 	// A generated message without fields still has private ones.
-	if !p.Carries(p.directive(command.Protobuf, "Private")) {
+	if !p.CanEncode(p.directive(command.Protobuf, "Private")) {
 		t.Error("protobuf does not carry an empty message")
 	}
-	if p.Carries(Directive{Format: command.Gob, Type: types.Typ[types.Complex128], Package: p.pkg}) {
+	if p.CanEncode(Directive{Format: command.Gob, Type: types.Typ[types.Complex128], Package: p.pkg}) {
 		t.Error("a form has a complex number")
 	}
 }

@@ -240,7 +240,8 @@ func (b shapeBuilder) textShape(t types.Type, p *inputPath, parser *types.Func) 
 	}
 	for _, example := range s.Examples {
 		ends := strings.HasSuffix(normalizeName(to.constant.name), normalizeName(example))
-		if !gotypes.IsBasicWith(t, types.IsString) && ends && len(normalizeName(example)) > len(normalizeName(spelling)) {
+		if !gotypes.IsBasicWith(t, types.IsString) && ends &&
+			len(normalizeName(example)) > len(normalizeName(spelling)) {
 			spelling = example
 		}
 	}

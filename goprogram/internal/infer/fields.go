@@ -22,7 +22,8 @@ func (b shapeBuilder) structShape(t types.Type, p *inputPath) *command.Shape {
 	// If no field seems to be read, the walk has probably lost the value. A type's own decoder may read any field.
 	isRead := func(f *types.Var) bool { return b.facts.accessed[p.field(f)] }
 	hasDecoder := gotypes.Method(t, "UnmarshalJSON") != nil
-	b.readsAll = b.readsAll || b.facts.incomplete || hasDecoder || !slices.ContainsFunc(slices.Collect(u.Fields()), isRead)
+	b.readsAll = b.readsAll || b.facts.incomplete || hasDecoder || !slices.ContainsFunc(slices.Collect(u.Fields()),
+		isRead)
 
 	s := &command.Shape{Kind: command.Struct, Name: typeName(t)}
 	if b.format == command.MessagePack {

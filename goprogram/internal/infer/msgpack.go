@@ -67,7 +67,8 @@ func (p *Program) dialectOf(l library) dialect {
 	case oldCodec:
 		return dialect{library: l, tags: "codec", binaryTime: true}
 	case newCodec:
-		return dialect{library: l, tags: cmp.Or(p.handleOptions.tags, "codec json"), binaryTime: p.handleOptions.binaryTime}
+		return dialect{library: l, tags: cmp.Or(p.handleOptions.tags, "codec json"),
+			binaryTime: p.handleOptions.binaryTime}
 	}
 	return dialect{library: l, tags: "msgpack"}
 }

@@ -166,8 +166,9 @@ type facts struct {
 }
 
 func newFacts() *facts {
-	return &facts{accessed: map[*inputPath]bool{}, escaped: map[*inputPath]bool{}, compared: map[*inputPath]*comparison{},
-		samples: map[*inputPath][]string{}, keys: map[*inputPath][]string{}, asserted: map[*inputPath][]*inputPath{},
+	return &facts{accessed: map[*inputPath]bool{}, escaped: map[*inputPath]bool{},
+		compared: map[*inputPath]*comparison{},
+		samples:  map[*inputPath][]string{}, keys: map[*inputPath][]string{}, asserted: map[*inputPath][]*inputPath{},
 		mayPanic: map[*inputPath]bool{}, presenceTested: map[*inputPath]bool{}}
 }
 

@@ -176,9 +176,9 @@ type Directive struct {
 	KindName string
 }
 
-// Carries reports whether the format of a directive can encode its type. A struct of which no field can be encoded does
-// not count, except in protobuf, where a message without fields still has private ones.
-func (p *Program) Carries(d Directive) bool {
+// CanEncode reports whether the format of a directive can encode its type. A struct of which no field can be encoded
+// does not count, except in protobuf, where a message without fields still has private ones.
+func (p *Program) CanEncode(d Directive) bool {
 	b := shapeBuilder{analysis: &analysis{Program: p}, kindCase: &kindCase{facts: newFacts()}, format: d.Format,
 		readsAll: true, dialect: p.directiveDialect(d), budget: new(maxShapes)}
 	shape := b.shapeAt(&inputPath{typ: d.Type})
@@ -187,9 +187,9 @@ func (p *Program) Carries(d Directive) bool {
 	return shape != nil && (!isEmptied || d.Format == command.Protobuf)
 }
 
-// Directed is like Method, but takes the types of the commands from directives. They describe the last parameter that
-// is a byte slice, or else the last string. It returns nil if there is neither.
-func (p *Program) Directed(fn *types.Func, params []*types.Var, directives []Directive) *command.Method {
+// MethodFromDirectives is like Method, but takes the types of the commands from directives. They describe the last
+// parameter that is a byte slice, or else the last string. It returns nil if there is neither.
+func (p *Program) MethodFromDirectives(fn *types.Func, params []*types.Var, directives []Directive) *command.Method {
 	a := p.newAnalysis(fn, params)
 	var data *inputPath
 	for _, param := range a.params {
@@ -208,7 +208,8 @@ func (p *Program) Directed(fn *types.Func, params []*types.Var, directives []Dir
 		how := decoding{format: d.Format, dialect: p.directiveDialect(d)}
 		if d.Kind != nil {
 			how.offset = 1
-			c.bindings[data.headerField(header{width: 1})] = binding{constant: integerConstant(int64(*d.Kind), d.KindName)}
+			c.bindings[data.headerField(header{width: 1})] = binding{constant: integerConstant(int64(*d.Kind),
+				d.KindName)}
 			c.names = []string{d.KindName}
 		}
 

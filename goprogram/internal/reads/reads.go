@@ -40,7 +40,7 @@ type Finder struct {
 // NewFinder indexes the user's packages.
 func NewFinder(code *gosource.Code) *Finder {
 	f := &Finder{code: code, selectors: map[*types.Var][]*ast.SelectorExpr{}, types: map[string][]*types.TypeName{}}
-	for _, p := range code.Users {
+	for _, p := range code.UserPackages {
 		for e := range gosource.Nodes[*ast.SelectorExpr](p.ListedFiles()...) {
 			if code.IsTest(e.Pos()) {
 				continue

@@ -38,7 +38,7 @@ func newDigester(s *Source) *digester {
 
 	// The syntax does not show the contents of embedded files. So with package embed, the environment covers all
 	// compiled packages, the user's too.
-	embeds := slices.ContainsFunc(s.Users, func(p *gosource.Checked) bool {
+	embeds := slices.ContainsFunc(s.UserPackages, func(p *gosource.Checked) bool {
 		return slices.ContainsFunc(p.Types.Imports(), func(i *types.Package) bool { return i.Path() == "embed" })
 	})
 	d.environment = s.hashPackages(func(l *gosource.Listed) bool { return embeds || !l.IsUsers() && !l.Standard })

@@ -19,7 +19,7 @@ import (
 // its operand is a variable: that is usually a parameter, as in a heap's Push.
 func (s *Source) checkAssertions() {
 	var listed []*types.TypeName
-	for _, p := range s.Users {
+	for _, p := range s.UserPackages {
 		for _, n := range p.DeclaredTypes() {
 			if named, ok := gotypes.WithoutPointer(n.Type()).(*types.Named); ok {
 				listed = append(listed, named.Obj())
@@ -48,7 +48,7 @@ func (s *Source) checkAssertions() {
 // An alias under a type's old name lets an upgrade load the values that were saved with that name.
 func (s *Source) aliases() map[string]string {
 	aliases := map[string]string{}
-	for _, user := range s.Users {
+	for _, user := range s.UserPackages {
 		for _, pkg := range append([]*types.Package{user.Types}, user.Types.Imports()...) {
 			if s.IsStandard(pkg.Path()) && !s.Owns(pkg) {
 				continue

@@ -73,7 +73,7 @@ func (a *Analysis) findEnums() (all []state.Enum) {
 			n.addLibrary(l)
 		}
 	}
-	for _, user := range a.Users {
+	for _, user := range a.UserPackages {
 		for _, file := range user.ListedFiles() {
 			n.addFile(user.Types, file)
 		}

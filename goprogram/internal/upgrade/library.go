@@ -69,7 +69,7 @@ func (a *Analysis) findLibraryVariables() error {
 			everywhere.add(file)
 		}
 	}
-	for _, user := range a.Users {
+	for _, user := range a.UserPackages {
 		a.noteArgReader(user.ImportPath, user.Files)
 	}
 	for _, file := range a.Files {
@@ -78,7 +78,7 @@ func (a *Analysis) findLibraryVariables() error {
 
 	a.checkLibraryGoroutines(libraries)
 
-	read := findReadNames(a.Users, libraries)
+	read := findReadNames(a.UserPackages, libraries)
 	for _, l := range libraries {
 		variables, err := a.variablesOf(l)
 		if err != nil {

@@ -45,7 +45,7 @@ func (n *enumCollector) addPlainFields() {
 // namedFields yields the fields of the user's package-level structs, each with its struct, in a fixed order.
 func (s *Source) namedFields() iter.Seq2[*types.Var, *types.TypeName] {
 	return func(yield func(*types.Var, *types.TypeName) bool) {
-		for _, p := range s.Users {
+		for _, p := range s.UserPackages {
 			for _, declared := range gotypes.Objects[*types.TypeName](p.Types) {
 				for _, f := range gotypes.Fields(declared.Type()) {
 					if !declared.IsAlias() && !yield(f.Origin(), declared) {

@@ -91,7 +91,7 @@ func (f *fixture) program() Program {
 		}
 	}
 
-	for _, user := range f.Users {
+	for _, user := range f.UserPackages {
 		f.readDirectives(p.Directives, user.Files[0])
 	}
 	p.Directives.Resolve(p.State)

@@ -123,7 +123,7 @@ func (c *variableChecker) checkCode(n ast.Node) {
 
 // changesIn returns the places at which code has one of the wanted effects on a package variable that is not ignored,
 // with at least the certainty least. It returns no place within the functions that code calls.
-func (c *variableChecker) changesIn(wanted effects.Effect, least effects.Answer, code ...ast.Node) []effects.Site {
+func (c *variableChecker) changesIn(wanted effects.Effect, least effects.Certainty, code ...ast.Node) []effects.Site {
 	return slices.DeleteFunc(c.Effects.Whole().Sites(wanted, code...), func(site effects.Site) bool {
 		return site.Answer < least || site.Variable == nil || site.Variable.Kind() != types.PackageVar ||
 			c.Ignored[site.Variable]

@@ -80,7 +80,7 @@ func (r *variableChecker) findPossibleWrites() possibleWrites {
 	}
 
 	u := possibleWrites{places: map[*types.Var][]token.Pos{}}
-	for _, site := range r.Effects.Whole().Sites(effects.Changes|effects.Keeps, code...) {
+	for _, site := range r.Effects.Whole().Sites(effects.Changes|effects.Escapes, code...) {
 		if site.Variable == nil {
 			continue
 		}

@@ -18,9 +18,9 @@ type Latent struct {
 	Subject string
 	// Shape is the kind of difference, such as accept.Lost. It is exactly one shape.
 	Shape accept.Shapes
-	// Wider is the general shape (Lost, Gained or Changed) that also describes the difference, if Shape is Empty or
-	// Order. Otherwise it equals Shape.
-	Wider accept.Shapes
+	// GeneralShape is the general shape (Lost, Gained or Changed) that also describes the difference, if Shape is Empty
+	// or Order. Otherwise it equals Shape.
+	GeneralShape accept.Shapes
 }
 
 // mayBeLatent reports whether a change at the current path may be a Latent. The rows of a database never are.
@@ -35,8 +35,8 @@ func (c *comparison) recordIfLatent(before, after *view) bool {
 		return false
 	}
 
-	l := Latent{Shape: accept.Changed, Wider: accept.Changed}
-	_ = catchUnreadable(func() { l.Shape, l.Wider = c.classify(before, after) }) // it then stays Changed
+	l := Latent{Shape: accept.Changed, GeneralShape: accept.Changed}
+	_ = catchUnreadable(func() { l.Shape, l.GeneralShape = c.classify(before, after) }) // it then stays Changed
 	c.addLatent(l, before, after)
 	return true
 }
@@ -49,7 +49,7 @@ func (c *comparison) addLatent(l Latent, before, after *view) {
 	l.Subject = c.a.shapes.subjectOf(c.path)
 
 	isRepeated := slices.ContainsFunc(*list, func(old Latent) bool {
-		isAlike := old.Subject == l.Subject && old.Shape == l.Shape && old.Wider == l.Wider
+		isAlike := old.Subject == l.Subject && old.Shape == l.Shape && old.GeneralShape == l.GeneralShape
 		return isAlike && (old.Field == field || len(*list) >= maxChangedFields)
 	})
 	if !isRepeated {
@@ -58,7 +58,7 @@ func (c *comparison) addLatent(l Latent, before, after *view) {
 	}
 }
 
-// classify returns Latent.Shape and Latent.Wider for two values.
+// classify returns Latent.Shape and Latent.GeneralShape for two values.
 func (c *comparison) classify(before, after *view) (shape, wider accept.Shapes) {
 	isAbsent := func(w *view) bool { return w == nil || w.form == leafForm && w.text == "nil" }
 	old, now := c.a.views.contentOf(before, 0), c.b.views.contentOf(after, 0)
@@ -154,7 +154,7 @@ func (c *comparison) compareOrders(before, after view) {
 	}
 	c.visits = c.visits[:visits]
 	c.twins.found.Latent = c.twins.found.Latent[:listed]
-	c.addLatent(Latent{Shape: accept.Order, Wider: accept.Changed}, &before, &after)
+	c.addLatent(Latent{Shape: accept.Order, GeneralShape: accept.Changed}, &before, &after)
 
 	// A hash covers only the beginning of a large element, so the matched elements are still compared in full.
 	for k, j := range right {

@@ -24,9 +24,9 @@ type Scalar struct {
 	IsKey bool
 }
 
-// Row is a record: the scalars of one map entry or list element, and the keys that lead to it. A nested list or map
+// Record is a record: the scalars of one map entry or list element, and the keys that lead to it. A nested list or map
 // counts as its length, and its items are records of their own.
-type Row []Scalar
+type Record []Scalar
 
 const (
 	// sampledItems bounds the items that are read of one container.
@@ -45,7 +45,7 @@ const (
 	scalarBytes = 1024
 )
 
-// sampler is the state of a call of Rows. It reads the program's state breadth first.
+// sampler is the state of a call of SampleRecords. It reads the program's state breadth first.
 type sampler struct {
 	mem   *reader
 	views *viewer
@@ -64,7 +64,7 @@ type sampler struct {
 	values map[string][]string
 
 	// record is the record that is being read.
-	record Row
+	record Record
 	// isRare is set if that record has added a value to values.
 	isRare bool
 }
@@ -73,7 +73,7 @@ type sampler struct {
 type sampledItem struct {
 	at sampleSite
 	// outerKeys has the keys of the enclosing map entries.
-	outerKeys Row
+	outerKeys Record
 	// key has a nil type, except for a map's entry.
 	key, elem value
 	// index is the item's position in its container, or -1 for the root and for a linked node.
@@ -94,11 +94,11 @@ type sampleSite struct {
 
 func (p sampleSite) field() string { return p.owner + "." + p.name }
 
-// Rows returns a sample of at most limit records, as material for arguments. The containers take turns. Records that
-// bring a new value to a field come first, so that one cancelled order among thousands is in the sample.
+// SampleRecords returns a sample of at most limit records, as material for arguments. The containers take turns.
+// Records that bring a new value to a field come first, so that one cancelled order among thousands is in the sample.
 //
 // Unlike other results, the sample depends on the order of maps.
-func (s *State) Rows(limit int) ([]Row, error) {
+func (s *State) SampleRecords(limit int) ([]Record, error) {
 	s.begin(Options{Steps: sampleSteps, Familiar: true})
 	p := &sampler{mem: &s.mem, views: &s.views, limit: limit, pending: []sampledItem{{elem: s.root, index: -1}},
 		entered: map[identity]bool{}, queued: map[string]int{}, kept: map[string]int{}, values: map[string][]string{}}
@@ -117,7 +117,7 @@ func (s *State) Rows(limit int) ([]Row, error) {
 
 	// A rank counts the records of one field, so sorting by rank interleaves the containers.
 	slices.SortStableFunc(ranked, func(a, b rankedRecord) int { return cmp.Compare(a.rank, b.rank) })
-	rows := make([]Row, min(len(ranked), limit))
+	rows := make([]Record, min(len(ranked), limit))
 	for i := range rows {
 		rows[i] = ranked[i].record
 	}
@@ -125,7 +125,7 @@ func (s *State) Rows(limit int) ([]Row, error) {
 }
 
 type rankedRecord struct {
-	record Row
+	record Record
 	rank   int
 }
 

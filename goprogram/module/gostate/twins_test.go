@@ -158,7 +158,7 @@ func TestLatentDifferences(t *testing.T) {
 
 		var names []string
 		for _, l := range found.Latent {
-			names = append(names, fmt.Sprintf("%s %s", l.Shape|l.Wider, l.Subject))
+			names = append(names, fmt.Sprintf("%s %s", l.Shape|l.GeneralShape, l.Subject))
 		}
 		if got := strings.Join(names, "; "); got != want || found.Differ() {
 			t.Errorf("%s: got %q, want %q", pair, got, want)

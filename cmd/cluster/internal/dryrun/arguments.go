@@ -30,7 +30,7 @@ type argumentWriter struct {
 	random *rand.Rand
 
 	// These describe the current argument. row has the values that are not used yet.
-	row  gostate.Row
+	row  gostate.Record
 	room int
 	// isVaried is set if some values are chosen at random, and not by their names and types.
 	isVaried bool

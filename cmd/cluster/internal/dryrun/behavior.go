@@ -77,7 +77,7 @@ func (p *probe) addAnswerGap(text string) {
 
 // compareBehavior calls both versions with values from the state.
 func (r *rehearsal) compareBehavior() (err error) {
-	if r.rows, err = r.old.state.Rows(maxCalls * attemptsPerArgument); err != nil {
+	if r.rows, err = r.old.state.SampleRecords(maxCalls * attemptsPerArgument); err != nil {
 		return err
 	}
 	if len(r.rows) == 0 {

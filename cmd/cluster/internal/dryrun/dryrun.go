@@ -60,7 +60,7 @@ type rehearsal struct {
 	// formerNames and currentNames are the results of renamesOf.
 	formerNames, currentNames map[string][]string
 	// rows is a sample of the old state, for arguments.
-	rows []gostate.Row
+	rows []gostate.Record
 	// livePages is the number of pages after the last collection.
 	livePages uint64
 }

@@ -87,7 +87,7 @@ func (r *run) replayFromCorpus(ctx context.Context, f *logfile.File) (*fsmcheck.
 func (r *run) withListener(o fsmcheck.Options, outcome *Outcome) fsmcheck.Options {
 	show := r.newProgress()
 	o.Progress = func(s fsmcheck.Stats) {
-		given := fmt.Sprintf("%d of %d given logs", s.Reached, s.Given)
+		given := fmt.Sprintf("%d of %d given logs", s.GivenBegun, s.Given)
 		if recording := r.recordingStatus.Load(); recording != nil {
 			given = *recording
 		}

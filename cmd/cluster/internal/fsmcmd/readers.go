@@ -61,7 +61,7 @@ func findReaders(c *cobra.Command, r *runner.Result, dir string, fields []string
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
-	if !r.IsOfTest {
+	if !r.UsesLockstepFSM {
 		return gobuild.ModuleReaders(ctx, dir, fields)
 	}
 

@@ -14,7 +14,7 @@ import (
 
 // withReaders returns a result with a field difference for each field, after AddReaders.
 func withReaders(t *testing.T, dir string, isOfTest bool, fields ...string) *runner.Result {
-	r := &runner.Result{IsOfTest: isOfTest}
+	r := &runner.Result{UsesLockstepFSM: isOfTest}
 	for _, name := range fields {
 		r.Violations = append(r.Violations,
 			&runner.Failure{Canister: "gate", Confirmed: true, Field: &runner.Field{Name: name}})

@@ -28,7 +28,7 @@ func (r *run) recordAndSearch(ctx context.Context, files []*logfile.File) error 
 
 	var cached *fsmbuild.Recording
 	if !r.NoUnitTests && r.Options.Steps == 0 {
-		if cached, err = r.built.KeptTests(ctx); err != nil {
+		if cached, err = r.built.CachedTests(ctx); err != nil {
 			return fmt.Errorf("record the unit tests: %w", err)
 		}
 	}

@@ -32,7 +32,7 @@ func (o *Outcome) Report() *runner.Result {
 		Violations: o.failures(o.Violations), Warnings: o.failures(o.Warnings),
 		Canisters: []runner.CanisterResult{o.canisterResult()}, Faults: o.faults(), Raced: o.Stats.Raced,
 		Corpus: o.Corpus, CorpusFiles: o.CorpusFiles, UnitTests: o.UnitTests, Accepted: []*accept.Set{o.accepted},
-		IsOfTest: o.usesLockstepFSM, KeptGoing: o.keptGoing}
+		UsesLockstepFSM: o.usesLockstepFSM, KeptGoing: o.keptGoing}
 	if o.usesLockstepFSM && !o.isReplay {
 		o.addDepth(r)
 	}

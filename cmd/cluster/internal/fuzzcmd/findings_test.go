@@ -24,7 +24,7 @@ func gateFailure(name string, check accept.Check, shapes accept.Shapes) *runner.
 }
 
 func gateResult(failures ...*runner.Failure) *runner.Result {
-	r := &runner.Result{Verdict: verdict.Violation, WithoutModule: true, IsOfTest: true, Violations: failures}
+	r := &runner.Result{Verdict: verdict.Violation, WithoutModule: true, UsesLockstepFSM: true, Violations: failures}
 	r.Arrange()
 	return r
 }

@@ -96,7 +96,7 @@ func (f *fuzzOutput) replayFlags(r *runner.Result, v *runner.Failure) (flags []s
 		return nil
 	}
 
-	if f.cfg.noCrashes && r.IsOfTest {
+	if f.cfg.noCrashes && r.UsesLockstepFSM {
 		flags = append(flags, "--no", string(sequence.FaultCrashes))
 	}
 	if v.CrossesVersions {
