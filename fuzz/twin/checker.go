@@ -62,8 +62,8 @@ type Checker struct {
 	prepared *run
 	// searching is set while a sequence of a search is checked. The checks then take shortcuts that a replay does not.
 	searching bool
-	// glancing is set during QuickNondeterminism.
-	glancing bool
+	// isQuick is set during QuickNondeterminism.
+	isQuick bool
 	// searchedSequences counts the sequences that a search has had checked.
 	searchedSequences uint64
 	// listsInMapOrder is true for each method whose replies list their elements in map order.

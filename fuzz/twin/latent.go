@@ -43,7 +43,7 @@ func (c *Checker) compareAndProbeWith(
 	compare func(a, b *outcome, rules gostate.TwinOptions) (gostate.TwinChanges, error),
 	p statePair, rules gostate.TwinOptions) (gostate.TwinChanges, error) {
 	// At first, every difference counts as latent.
-	if c.isFSM && !c.glancing && rules.IsLatent == nil {
+	if c.isFSM && !c.isQuick && rules.IsLatent == nil {
 		rules.IsLatent = anyField
 	}
 	found, err := compare(p.a, p.b, rules)

@@ -28,15 +28,15 @@ func (c *Checker) Nondeterminism(t *sequence.Trace) ([]Finding, error) {
 // QuickNondeterminism is like Nondeterminism, but tries only the first variations of each source, and reports no
 // warnings.
 func (c *Checker) QuickNondeterminism(t *sequence.Trace) ([]Finding, error) {
-	c.glancing = true
-	defer func() { c.glancing = false }()
+	c.isQuick = true
+	defer func() { c.isQuick = false }()
 	findings, err := c.Nondeterminism(t)
 	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Warning }), err
 }
 
-// glancedVariations is the number of variations of a source that QuickNondeterminism tries on the original's machine.
+// quickVariations is the number of variations of a source that QuickNondeterminism tries on the original's machine.
 // It tries at most one more on a reinstalled machine.
-const glancedVariations = 3
+const quickVariations = 3
 
 // Window is the number of calls at the end of a search's sequence in which twins always vary their source.
 const Window = 16
@@ -58,8 +58,8 @@ func (c *Checker) checkSources(r *run, only hooks.Source) error {
 
 	for source := hooks.MapOrder; source < hooks.Sources; source++ {
 		list := variationsOf(source, &initial, &read)
-		if c.glancing {
-			list = glanced(list)
+		if c.isQuick {
+			list = quickSubset(list)
 		}
 		check := c.checkVariation
 		switch source {
@@ -89,14 +89,14 @@ func (c *Checker) checkSources(r *run, only hooks.Source) error {
 	return nil
 }
 
-// glanced returns the variations in list that QuickNondeterminism tries. The reinstalled variations must come last in
+// quickSubset returns the variations in list that QuickNondeterminism tries. The reinstalled variations must come last in
 // list.
-func glanced(list []variation) []variation {
+func quickSubset(list []variation) []variation {
 	shared := slices.IndexFunc(list, func(v variation) bool { return v.reinstalled })
 	if shared < 0 {
 		shared = len(list)
 	}
-	return slices.Concat(list[:min(shared, glancedVariations)], list[shared:min(shared+1, len(list))])
+	return slices.Concat(list[:min(shared, quickVariations)], list[shared:min(shared+1, len(list))])
 }
 
 // twin is an instance that repeats the calls of a run with one source varied.

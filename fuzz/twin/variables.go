@@ -16,7 +16,7 @@ import (
 // alone has made differ, such as the time of the start, matters only if a call shows it.
 func (j *judge) compareVariables() error {
 	t := j.twin
-	if len(t.outcomes) == 0 || j.glancing {
+	if len(t.outcomes) == 0 || j.isQuick {
 		return nil
 	}
 	after := func(n int, changes []gostate.Change) *difference {
