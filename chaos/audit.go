@@ -81,7 +81,7 @@ func (r *run) judgeFailedStart(failure error) (*Verdict, error) {
 		return nil, failure
 	}
 	v.Sentence = "DISAGREED: before the clients started, " + strings.Join(mismatches, "; ") + "."
-	return v, localcluster.KeepFolder(r.cluster)
+	return v, r.cluster.KeepFolder()
 }
 
 func (a *MemoryAudit) note(report node.AuditReport, err error) {

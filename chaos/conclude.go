@@ -37,7 +37,7 @@ func (r *run) judge(elapsed time.Duration, settled bool, goal fsm.RoundNumber) (
 		return nil, err
 	}
 	if v.Judgement == verdict.Disagreed || r.lost() {
-		return &v, localcluster.KeepFolder(r.cluster)
+		return &v, r.cluster.KeepFolder()
 	}
 	return &v, nil
 }

@@ -13,10 +13,10 @@
 // workload and counts their outcomes. An Observer polls the replicas. All requests go through the client ports, like a
 // user's.
 //
-// A run is checked like a chaos run without faults. Replicas report their events through a pipe, and all checkers of
-// package check verify them (record.go). The Observer adds what only the client ports show: skipped rounds, and
-// replicas that are unreachable or have stopped. The checkers and the Observer both compare roots with
-// check.RootTable, and check.Grounds decides the verdict (conclude.go, verdict.go).
+// A run is checked like a chaos run without faults. Replicas report their events through a pipe, and the checkers of
+// package check verify them, without a replay or bounds on resources (record.go). The Observer adds what only the
+// client ports show: skipped rounds, and replicas that are unreachable or have stopped. The checkers and the Observer
+// both compare roots with check.RootTable, and check.Grounds decides the verdict (conclude.go, verdict.go).
 //
 // The subfolders have the stages of a run with faults: plan and workload describe it, sim and real run it, history
 // records it, check judges it, and report shows it. Package drill rehearses disasters, and exact makes a process

@@ -130,7 +130,7 @@ func (r *run) watchStart(ctx context.Context, cancel context.CancelCauseFunc) {
 func (r *run) failures(ctx context.Context) error {
 	var errs failedReplicas
 	for i, replica := range r.remote.replicas {
-		if err := localcluster.Failure(r.cluster, i); err != nil {
+		if err := r.cluster.Failure(i); err != nil {
 			errs = append(errs, fmt.Errorf("replica %s: %w", r.remote.names[i], err))
 			continue
 		}

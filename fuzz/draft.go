@@ -263,7 +263,8 @@ func (d *draftBuilder) decide(at argPosition, priors []float64, from func(s *dec
 		}
 	}
 
-	// The first of these that has a value wins: the blocked call's caller, a link, and the decision to keep.
+	// The blocked call's caller comes first, and then the decision to keep. A link supplies the value only if there is
+	// no such decision, or if d.adapts is set.
 	c := decision{point: s, option: optionLinked, class: at.class, at: argField{kind: at.kind}}
 	kept := slices.IndexFunc(d.keep, func(c decision) bool { return c.point == s })
 	if c.encoded = d.blockedCaller(at); c.encoded == nil && (kept < 0 || d.adapts) {

@@ -31,7 +31,7 @@ func (limitPusher) apply(w *walker, sc *stageContext) (_ bool, err error) {
 // succeeds, such as a whole balance or the most that may be borrowed, and makes that call in place of t. If greedy is
 // set, it raises an amount. It returns the last call that it has made.
 func pushToLimit(w *walker, t tryResult, greedy bool) (tryResult, error) {
-	// Amounts are preferred. A linked integer is mostly an ID, which has no limit.
+	// Amounts are preferred. Any other integer that a link has supplied is mostly an ID, which has no limit.
 	g, call, weights := w.generator, t.call, make([]int, len(t.call.decisions))
 	for i, c := range call.decisions {
 		if c.isAmount() {

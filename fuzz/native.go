@@ -16,9 +16,9 @@ import (
 // nativePhase is the part of a search that learns from a Go package's unit tests (see package proposal). It remixes
 // their calls in a native test binary, and replays promising sequences in the module.
 //
-// What it runs may differ between two searches with one seed. So it has workers of its own, and shares nothing with the
-// ordinary workers. The two take turns: the ordinary workers pause during a turn of this phase, which changes none of
-// their steps.
+// What it runs may differ between two searches with one seed. So it has workers of its own, from which the ordinary
+// workers learn nothing. The two take turns: the ordinary workers pause during a turn of this phase, which changes none
+// of their steps.
 type nativePhase struct {
 	*search
 	// apps are the packages that may have tests.

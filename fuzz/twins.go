@@ -219,7 +219,8 @@ func (c *twinCheck) next(corpus []*corpusEntry) (_ *sequence.Trace, isNew bool) 
 				continue
 			}
 
-			// Twins always differ in the last twin.Window calls of a sequence, so its longest prefixes need no check.
+			// Twins always vary their source in the last twin.Window calls of a sequence, so its longest prefixes need
+			// no check.
 			uncovered := max(0, trace.Len()-twin.Window/2)
 			for part := trace; c.covered != nil && part.Len() > uncovered; part = part.Before {
 				c.covered[part] = true

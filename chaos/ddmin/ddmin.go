@@ -7,14 +7,25 @@ import "iter"
 // its creation.
 func Ranges(size int, length func() int) iter.Seq2[int, int] {
 	return func(yield func(from, to int) bool) {
-		for n := size; n > 0; n = min(n/2, length()) {
-			for to := length(); to > 0; to = min(to-n, length()) {
-				if !yield(max(to-n, 0), to) {
-					return
-				}
+		for n := size; n > 0; n /= 2 {
+			if !pass(n, length, yield) {
+				return
 			}
 		}
 	}
+}
+
+// pass yields the ranges of one size, and reports whether the caller wants more.
+func pass(size int, length func() int, yield func(from, to int) bool) bool {
+	if size/2 >= length() { // the next pass tries the whole list too
+		return true
+	}
+	for to := length(); to > 0; to = min(to-size, length()) {
+		if !yield(max(to-size, 0), to) {
+			return false
+		}
+	}
+	return true
 }
 
 // Forwards is like Ranges, but begins with the whole list, and each pass goes forwards.
@@ -32,15 +43,13 @@ func Forwards(length func() int) iter.Seq2[int, int] {
 // remaining item is then necessary.
 func Minimal(length func() int) iter.Seq2[int, int] {
 	return func(yield func(from, to int) bool) {
-		for size := (length() + 1) / 2; size > 0; size = 1 {
+		for n := (length() + 1) / 2; n > 0; {
 			before := length()
-			for from, to := range Ranges(size, length) {
-				if !yield(from, to) {
-					return
-				}
-			}
-			if length() >= before {
+			if !pass(n, length, yield) {
 				return
+			}
+			if n > 1 || length() >= before {
+				n /= 2
 			}
 		}
 	}

@@ -68,3 +68,15 @@ func TestMinimalRepeatsItsLastPass(t *testing.T) {
 		t.Errorf("one pass left %s, and Minimal %s", once, got)
 	}
 }
+
+// An attempt is a run of the user's test, so a pass that cannot help is worth avoiding.
+func TestMinimalRepeatsNoPassInVain(t *testing.T) {
+	attempts := 0
+	got := shrink("abcd....", Minimal, func(s string) bool {
+		attempts++
+		return strings.HasPrefix(s, "abcd")
+	})
+	if got != "abcd" || attempts != 8 {
+		t.Errorf("%d attempts left %s, want 8 and abcd", attempts, got)
+	}
+}

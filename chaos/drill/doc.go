@@ -20,7 +20,7 @@
 //     or skipped, with the reason, never passed.
 //   - The first replica is called the archive: it keeps its whole log, is never wiped, and its log is never corrupted.
 //   - Replica processes exit when this process does, and temporary folders are removed when the drill ends
-//     (chaos.Folder).
+//     (localcluster.Folder).
 //   - Ensemble runs similar drills in one process, without raft: each replica is a state machine with a checkpoint
 //     store.
 //

@@ -151,7 +151,7 @@ func (c Comparison) String() string {
 		plural(c.Known, "round"))
 }
 
-// outcomeError is an error that ends a drill with a specific verdict. Any other error gives the verdict Broken.
+// outcomeError is an error that ends a drill with a specific verdict. Any other error gives the verdict Error.
 type outcomeError struct {
 	verdict verdict.Verdict
 	reason  wording.Text

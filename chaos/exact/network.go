@@ -31,7 +31,7 @@ type network struct {
 	private bool
 	// reachedOut is set if the program tried to reach something that only the host's network has.
 	reachedOut bool
-	// listens is set once the program has bound a socket.
+	// listens is set once the program has bound a socket. A sealed run does not set it for an IP address.
 	listens bool
 	ports   portNumbers
 	// paths holds the last path elements of the Unix sockets that the program has bound.

@@ -223,15 +223,14 @@ func (c *Cluster) WaitReady(ctx context.Context, ready func() bool) error {
 	return nil
 }
 
-// Failure returns the reason why a replica exited permanently without being asked to, or nil. Like KeepFolder, it is
-// not a method: package chaos re-exports Cluster, so a method would become public API.
-func Failure(c *Cluster, replica int) error { return c.nodes[replica].failure() }
+// Failure returns the reason why a replica exited permanently without being asked to, or nil.
+func (c *Cluster) Failure(replica int) error { return c.nodes[replica].failure() }
 
 // KeepFolder prevents Close from removing a temporary directory.
-func KeepFolder(c *Cluster) error { return c.folder.Keep() }
+func (c *Cluster) KeepFolder() error { return c.folder.Keep() }
 
 // DataPath returns a replica's data directory.
-func DataPath(c *Cluster, replica int) string { return c.folder.DataPath(c.members[replica].ID) }
+func (c *Cluster) DataPath(replica int) string { return c.folder.DataPath(c.members[replica].ID) }
 
 // failure returns the reason for an unrequested, permanent exit, or nil.
 func (p *process) failure() error {

@@ -8,7 +8,7 @@ import (
 
 // Hold ends a replica's process and waits for its exit. The replica is not restarted until Release. With a grace period
 // above 0, the process is first asked to stop. Calls of Hold and Release for one replica must alternate.
-func Hold(c *Cluster, replica int, grace time.Duration) error {
+func (c *Cluster) Hold(replica int, grace time.Duration) error {
 	p := c.nodes[replica]
 	p.mu.Lock()
 	proc := p.proc
@@ -30,7 +30,7 @@ func Hold(c *Cluster, replica int, grace time.Duration) error {
 
 // Release lets a held replica start again, and waits until its process exists. It does nothing if the replica is not
 // held.
-func Release(c *Cluster, replica int) error {
+func (c *Cluster) Release(replica int) error {
 	p := c.nodes[replica]
 	p.mu.Lock()
 	if p.released == nil {

@@ -36,7 +36,7 @@ type Live struct {
 
 // LiveConfig configures StartLive.
 type LiveConfig struct {
-	// Cluster is as for chaos.StartCluster. Its program must take the flags of "cluster node".
+	// Cluster is as for localcluster.StartCluster. Its program must take the flags of "cluster node".
 	Cluster localcluster.ClusterConfig
 	// Faults routes the links between replicas through proxies, and enables Live.Inject. The proxies' addresses are not
 	// stored, so the data directory does not depend on this setting.
@@ -69,7 +69,7 @@ func StartLive(c LiveConfig) (*Live, error) {
 	l.lifetime, l.cancel = context.WithCancel(context.Background())
 	var addresses []string
 	for i, peer := range l.cluster.Members() {
-		m := &member{run: r, number: i + 1, dir: localcluster.DataPath(l.cluster, i)}
+		m := &member{run: r, number: i + 1, dir: l.cluster.DataPath(i)}
 		m.control = &supervised{live: l, member: m}
 		r.members, addresses = append(r.members, m), append(addresses, peer.HTTP)
 	}
@@ -141,7 +141,7 @@ func (s *supervised) startLocked() error {
 		return nil
 	}
 	s.held = false
-	if err := localcluster.Release(s.live.cluster, s.member.number-1); err != nil {
+	if err := s.live.cluster.Release(s.member.number-1); err != nil {
 		return fmt.Errorf("restart %v: %w", s.member, err)
 	}
 	if s.member.paused > 0 { // a pause outlasts the fault that kept the replica down
@@ -156,7 +156,7 @@ func (s *supervised) stopLocked(_ int, gently bool) {
 		grace = defaultStopTimeout
 	}
 	s.held = true
-	s.logError(localcluster.Hold(s.live.cluster, s.member.number-1, grace))
+	s.logError(s.live.cluster.Hold(s.member.number-1, grace))
 }
 
 func (s *supervised) signalLocked(signal syscall.Signal) {

@@ -206,6 +206,9 @@ func readVerdict(dir string) (*check.Verdict, error) {
 	if err := json.NewDecoder(bytes.NewReader(text)).Decode(v); err != nil {
 		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, VerdictFile), err)
 	}
+	if v.Judgement != v.Judgement.Generic() { // missing, or the word of another command
+		return nil, fmt.Errorf("%s: unknown judgement %q", filepath.Join(dir, VerdictFile), v.Judgement)
+	}
 	return v, nil
 }
 

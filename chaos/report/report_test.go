@@ -349,6 +349,20 @@ func TestAnotherRunsPlanIsRefused(t *testing.T) {
 	}
 }
 
+// Judging again keeps a stored failure of the harness. A word that it does not know must not be taken for none.
+func TestAStoredVerdictNeedsTheWordOfAChaosRun(t *testing.T) {
+	for text, isValid := range map[string]bool{`{"judgement":"harness-error"}`: true, `{"judgement":"error"}`: false,
+		`{"judgement":"fine"}`: false, `{}`: false} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, VerdictFile), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := readVerdict(dir); (err == nil) != isValid {
+			t.Errorf("%s: the error is %v", text, err)
+		}
+	}
+}
+
 var examples = flag.String("examples", "", "folder to write reports of made-up runs to, for looking at")
 
 func TestExamples(t *testing.T) {

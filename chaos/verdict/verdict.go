@@ -21,7 +21,7 @@ const (
 // These verdicts have the exit code 1.
 const (
 	Violation Verdict = "violation" // a property or a check has failed
-	Disagreed Verdict = "disagreed" // the replicas of a run without faults differ
+	Disagreed Verdict = "disagreed" // a run without faults has failed, other than by a false property
 	Refused   Verdict = "refused"   // a rehearsed upgrade has failed or runs a risk, and would leave the old program
 	Breaks    Verdict = "breaks"    // a rehearsed upgrade has succeeded, but broke a property or changed an answer
 )
@@ -31,7 +31,7 @@ const Undecided Verdict = "undecided"
 
 // These verdicts have the exit code 3. The test itself has failed, so nothing is known about its subject.
 const (
-	HarnessError Verdict = "harness-error" // of a chaos run
+	HarnessError Verdict = "harness-error" // of any command
 	Error        Verdict = "error"         // of a drill
 )
 
@@ -43,8 +43,13 @@ var byExitCode = [...][]Verdict{
 	{HarnessError, Error, ""},
 }
 
-// OfExitCode returns the generic verdict for an exit code from 0 to 3.
-func OfExitCode(code int) Verdict { return byExitCode[code][0] }
+// OfExitCode returns the generic verdict for an exit code. Any code but 0 to 3 is a HarnessError.
+func OfExitCode(code int) Verdict {
+	if code < 0 || code >= len(byExitCode) {
+		return HarnessError
+	}
+	return byExitCode[code][0]
+}
 
 // ExitCode returns the exit code of a command that ends with v.
 func (v Verdict) ExitCode() int {

@@ -30,6 +30,9 @@ func TestAMissingOrUnknownVerdictIsNoPass(t *testing.T) {
 			t.Errorf("%q counts as %s", v, v.Generic())
 		}
 	}
+	if got := OfExitCode(130); got != HarnessError {
+		t.Errorf("the exit code 130 counts as %s", got)
+	}
 	if err := json.Unmarshal([]byte(`"fine"`), new(Verdict)); err == nil {
 		t.Error("an unknown word was parsed")
 	}

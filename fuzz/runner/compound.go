@@ -123,7 +123,7 @@ func (r *Runner) repeat(s *sequence.Step) error {
 			err = r.drainAll()
 		}
 
-		// Only the latest calls are remembered, since a step may have very many repetitions.
+		// Only the latest inter-canister calls are remembered, since a step may have very many repetitions.
 		if r.issued = r.issued[max(0, len(r.issued)-MaxDrain):]; err != nil {
 			s.Times = i + 1
 			return err

@@ -23,7 +23,7 @@
 // the canisters that the application creates. functions.go and lines.go turn coverage into functions and source lines.
 //
 // A Runner's user steers it with callbacks: Wanted and Warn receive failures, Ended and SkipsChecks limit the work, and
-// Kept names the saved states that are still needed.
+// LiveStates names the saved states that are still needed.
 //
 // # Terms
 //

@@ -182,7 +182,7 @@ func (r *Runner) Close() error { return r.machine.Close() }
 
 func (r *Runner) refresh() { r.Canisters = r.Explorer.Canisters(r.Canisters[:0]) }
 
-// Save returns the current state. Collect frees its pages unless Kept returns its Machine.
+// Save returns the current state. Collect frees its pages unless LiveStates returns its Machine.
 func (r *Runner) Save() State { return State{r.Position, r.Explorer.Save()} }
 
 // Restore returns the runner to a saved state. The counts and the budget go on.

@@ -142,7 +142,7 @@ func (t *Table) Directives() (lines []string) {
 	return lines
 }
 
-// sourceChecks lists the checks that vary a source of nondeterminism. Only their field differences may have a Cause.
+// sourceChecks lists the checks that are named after a source of nondeterminism. The table shows a Cause only for them.
 var sourceChecks = []accept.Check{accept.Clock, accept.Random, accept.MapOrder, accept.TimeZone, accept.AppendedAt}
 
 // sourceCheck returns the check to which the Cause of a field difference belongs, or "".

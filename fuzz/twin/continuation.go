@@ -126,8 +126,9 @@ func (c *Checker) blocksWithoutSnapshot(r *run, save int) (_ bool, err error) {
 }
 
 // judgeReply handles the last call of r, whose outcome o on a restored side has another reply. It reports a violation
-// unless the reply would also differ between replicas without a snapshot. It returns whether later calls can still be
-// compared, and then leaves the machine in the state of o.
+// unless the reply would also differ between replicas without a snapshot, local fields explain a query's order, or a
+// directive accepts it. It returns whether later calls can still be compared, and then leaves the machine in the state
+// of o.
 func (c *Checker) judgeReply(r *run, side *restoredSide, o *outcome, reply replyDiff) (goOn bool, err error) {
 	last := &r.calls[len(r.calls)-1]
 

@@ -54,7 +54,7 @@ type fieldDiff struct {
 }
 
 // recordLatent keeps d as the example of its latent difference, unless a directive accepts that or the known example is
-// no longer.
+// at least as short.
 func (c *Checker) recordLatent(d *difference) {
 	// This comes before the directives are consulted, so that they do not change the course of a search.
 	trace := d.run.traceUntil(d.at + 1)

@@ -89,8 +89,8 @@ func (c *Checker) checkSources(r *run, only hooks.Source) error {
 	return nil
 }
 
-// quickSubset returns the variations in list that QuickNondeterminism tries. The reinstalled variations must come last in
-// list.
+// quickSubset returns the variations in list that QuickNondeterminism tries. The reinstalled variations must come last
+// in list.
 func quickSubset(list []variation) []variation {
 	shared := slices.IndexFunc(list, func(v variation) bool { return v.reinstalled })
 	if shared < 0 {

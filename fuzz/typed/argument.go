@@ -250,7 +250,7 @@ func (b *builder) near(n *big.Int) *big.Int {
 	return b.values.Near(n, 100)
 }
 
-// maxSuccessfulValues limits place.worked.
+// maxSuccessfulValues limits place.successfulValues.
 const maxSuccessfulValues = 8
 
 // learn counts a result for the decisions of the latest argument.

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/value"
 )
 
-// Method describes a method that a Generator may call, or one kind of command of a raft.FSM.
+// Method describes a method that a Generator may call, or one kind of command that a method decodes from bytes.
 type Method struct {
 	*value.Signature
 	// Name is the method's name in Hints.

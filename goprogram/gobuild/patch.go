@@ -64,10 +64,11 @@ func listPatched(ctx context.Context, dir string) ([]*gosource.Listed, error) {
 		}
 	}
 
-	// This last go list runs without -e, so it reports the errors that no patch has fixed.
 	if len(p.patched) == 0 {
 		return nil, failure
 	}
+
+	// This last go list runs without -e, so it reports the errors that no patch has fixed.
 	all, err := list(ctx, dir)
 	if errors.As(err, new(goFailure)) {
 		err = fmt.Errorf("%w\n%s", err, strings.Join(s.patches.warnings, "\n"))

@@ -44,8 +44,8 @@ type settings struct {
 	replaced map[string]string
 	// patches has the changes to packages that do not compile for wasip1. Commands for the host do not get them.
 	patches patches
-	// patchesMainModule allows patches in the user's main module too. It is set for a raft.FSM, whose server was not
-	// written for wasip1.
+	// patchesMainModule allows patches in the user's main module too, since the server around a raft.FSM was not
+	// written for wasip1. loadProgram sets it for the load with the tag lockstep, unless the package uses cgo.
 	patchesMainModule bool
 	// forHost makes load read the package and its tests for the host. Nothing is then compiled for wasip1.
 	forHost bool

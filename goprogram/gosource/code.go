@@ -15,16 +15,16 @@ import (
 // Code is a package with its dependencies. It is the one model of the user's source, which all analyses query.
 type Code struct {
 	Fset *token.FileSet
-	// Info describes the syntax of Users. Its InitOrder is empty: each Checked has its own.
+	// Info describes the syntax of UserPackages. Its InitOrder is empty: each Checked has its own.
 	Info *types.Info
 	// All has every package of the build, dependencies first.
 	All []*Listed
 	// UserPackages has the user's own packages, the only ones with syntax. Only AddPackage and AddToRoot may change it.
 	UserPackages []*Checked
-	// Root is the package that is being built. It is the last of Users, except on the host, where an external test
-	// package and its imports may follow.
+	// Root is the package that is being built. It is the last of UserPackages, except on the host, where an external
+	// test package and its imports may follow.
 	Root *Checked
-	// Files has the files of all Users, in order. Only AddPackage and AddToRoot may change it.
+	// Files has the files of all UserPackages, in order. Only AddPackage and AddToRoot may change it.
 	Files []*ast.File
 	// Importer returns the types of a package in All.
 	Importer types.Importer
@@ -184,7 +184,7 @@ func (c *Code) ConstantsOf(t *types.Named) []*types.Const {
 	return all
 }
 
-// Implementers returns the DeclaredTypes of all Users whose pointers implement i.
+// Implementers returns the DeclaredTypes of all UserPackages whose pointers implement i.
 func (c *Code) Implementers(i *types.Interface) (all []*types.TypeName) {
 	for _, p := range c.UserPackages {
 		for _, n := range p.DeclaredTypes() {

@@ -6,7 +6,7 @@
 //
 // A Script is a log with the positions at which runs act. Its cut is the position of the snapshot. A source is an input
 // that can differ between replicas: the clock, random numbers, map order or the time zone. A job is one of a search's
-// parallel workers.
+// parallel workers; package fsmcheck calls it a worker.
 //
 // # Invariants
 //

@@ -51,8 +51,8 @@ var snapshotChecks = []*Check{
 	failedSnapshots(Check{When: isEarly, Other: AtCut(session.FailedClose{})}),
 	failedSnapshots(Check{Other: AtCut(session.Snapshot{}, session.FailedWrite{}, session.FailedWrite{Percent: 50},
 		session.FailedWrite{Percent: 100}, session.DroppedSnapshot{})}),
-	// A leak in Release may only show once a pool has run dry, or a channel that tells the server of each snapshot is
-	// full.
+	// A leak in Release may only show once a pool has run dry. The check is optional, since a correct machine may hang
+	// too: it may tell its server of each snapshot, through a channel that nothing reads here.
 	failedSnapshots(Check{When: isEarly, Other: AtCut(slices.Repeat(Ops{session.DroppedSnapshot{}}, ManyDrops)...),
 		CaveatIfStuck: "many dropped snapshots in a row could not be tried"}),
 }

@@ -25,8 +25,8 @@ const (
 	Violation
 )
 
-// JudgeAsFailure is the result for a NoResponse or DeniedInInit observation that is blamed on the machine. The caller
-// then classifies the observation again, as a Failure.
+// JudgeAsFailure is the result for a NoResponse or DeniedInInit observation that is blamed on the machine. Its severity
+// is then the one that the rules for Failure give it.
 const JudgeAsFailure = Violation
 
 func (s Severity) String() string {

@@ -68,8 +68,8 @@ func (w *walk) close() {
 }
 
 // noteFailure queues the log of the walk's failure for the checks, and lets the walk continue if it can. last holds the
-// entry that has failed, or is nil. The result is the effect that the generator learns for the entry. It is Rejected if
-// the entry's kind is not to blame.
+// entry that has failed, or is nil. The result is the effect that the generator learns for the entry. It is Rejected
+// after a harmless panic, or if a hang or a crash has another cause, and Succeeded if only a property has failed.
 func (w *walk) noteFailure(last []entry) fsmprogram.Effect {
 	f := w.failure
 	if f.Is(session.HostError) {

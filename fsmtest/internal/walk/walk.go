@@ -121,7 +121,7 @@ func (w *walk) do(ops ...session.Op) bool {
 	return !w.hasEnded
 }
 
-// applyPrefix brings the machine and the generator to the end of the plan's route.
+// applyPrefix brings the machine and the generator to the end of the plan's prefix.
 func (w *walk) applyPrefix() {
 	if w.hasEnded {
 		return

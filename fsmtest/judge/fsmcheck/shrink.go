@@ -70,7 +70,8 @@ func (k *shrinker) removePairs() {
 	if k.length() > short {
 		return
 	}
-	for i, j := range ddmin.Pairs(k.length) {
+	for a, b := range ddmin.Pairs(k.length) {
+		i, j := k.length()-1-b, k.length()-1-a // from the end, like the ranges
 		if k.try(k.best.Without(j, j+1).Without(i, i+1)) {
 			k.removePairs()
 			return

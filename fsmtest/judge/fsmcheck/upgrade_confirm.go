@@ -9,8 +9,8 @@ import (
 // file takes a mismatch from its first appearance to the ledger: it rules out nondeterminism of either version, shrinks
 // the script, and confirms the result.
 
-// reportAll reports the new mismatches of a trial. If one is a violation of the upgrade, it skips the others, which are
-// likely its consequences.
+// reportAll reports the new mismatches of a trial. If one is a violation of the upgrade, it skips the warnings and the
+// mismatches of the rollback, which are likely its consequences.
 func (p *versionPair) reportAll(found []*mismatch) {
 	hasViolation := slices.ContainsFunc(found, (*mismatch).failsUpgrade)
 

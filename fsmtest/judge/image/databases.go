@@ -9,8 +9,8 @@ import (
 )
 
 // This file reads go-memdb, bbolt, Badger and pebble by their rows, since their files and internals differ between
-// correct machines. The package cannot import those libraries, so it calls their methods by reflection. v is always the
-// library's database struct, and a panic makes the image Unread (see recovering).
+// correct machines. The package cannot import those libraries, so it calls their methods by reflection. In a database's
+// reader, v is the library's database struct, and a panic makes the image Unread (see recovering).
 
 // memDBImage captures the contents of a go-memdb database, which has a radix tree for each index of each table. It uses
 // a single read transaction.

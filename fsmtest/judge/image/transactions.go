@@ -150,7 +150,7 @@ func (w *walker) noteTransaction(store string, v reflect.Value) {
 
 // mayHaveWrites reports whether the transaction v can write, and is still open.
 func mayHaveWrites(store string, v reflect.Value) bool {
-	// No library has a method for this, so it reads their unexported fields. has reports whether a field is set.
+	// It reads the libraries' unexported fields. has reports whether a field is set.
 	has := func(name string) bool {
 		f := v.FieldByName(name)
 		return f.IsValid() && !f.IsZero() && (f.Kind() != reflect.Map && f.Kind() != reflect.Slice || f.Len() > 0)

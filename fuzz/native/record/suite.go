@@ -31,7 +31,7 @@ type Options struct {
 // runs in a process of its own. A recording has two limits, after which no further test begins: about a minute of time,
 // and maxReadBytes of logs.
 //
-// A repeatable search waits for Record. A timed search starts at once with Kept, and meanwhile calls Refresh and then
+// A repeatable search waits for Record. A timed search starts at once with Cached, and meanwhile calls Refresh and then
 // RecordLate.
 type Suite struct {
 	taps *Taps

@@ -67,7 +67,8 @@ func (s *Source) Find() (*Machine, *Refusal) {
 		return nil, m.askForFunction(m.Type.Obj().Pos(), "it is one of several ("+strings.Join(names, ", ")+")")
 	}
 
-	// A lockstepFSM would not help a machine that needs a disk, so an obstacle takes precedence over this refusal.
+	// A lockstepFSM for a module would not help a machine that needs a disk, so an obstacle takes precedence over this
+	// refusal.
 	refusal := m.chooseConstructor()
 	constructors := m.constructors()
 	if m.Constructor != nil {

@@ -101,7 +101,7 @@ func (d *Deriver) newShape(t types.Type) clientjson.Shape {
 	return clientjson.Shape{Kind: clientjson.Null, Name: d.TypeName(t)}
 }
 
-// hasOwnJSON reports whether t has a marshaler if d.Writes is set, and otherwise whether it has an unmarshaler.
+// hasOwnJSON reports whether t has a marshaler if d.ForMarshal is set, and otherwise whether it has an unmarshaler.
 func (d *Deriver) hasOwnJSON(t types.Type) bool {
 	if d.ForMarshal {
 		return gotypes.HasMarshaler(t)

@@ -25,7 +25,7 @@ func (d *Deriver) unmarshalerShape(t types.Type) clientjson.Shape {
 	}
 
 	// The constant "null" comes from a test for JSON's null, which says nothing about the other inputs. Generated calls
-	// send null for every type anyway.
+	// sometimes send null for a type with an unmarshaler anyway.
 	s.Constants = slices.DeleteFunc(s.Constants, func(text string) bool { return text == "null" })
 	if _, isDefined := t.(*types.Named); isDefined && gotypes.Unmarshaler(t.Underlying()) == nil {
 		s.Underlying = new(d.Shape(t.Underlying()))
@@ -65,8 +65,8 @@ func (d *Deriver) inputTypes(parser *types.Func, hasTexts bool) []types.Type {
 		return nil
 	}
 
-	// Otherwise the JSON may be a string, the type's own structure, or its first field, as for a type that wraps a
-	// sql.NullString.
+	// Otherwise the JSON may be a string, the type's own structure, or its innermost first field, such as the string of
+	// a wrapped sql.NullString.
 	guesses := []types.Type{types.Typ[types.String], receiver.Underlying()}
 	first := receiver.Underlying()
 	for gotypes.Fields(first) != nil && gotypes.Unmarshaler(first) == nil {

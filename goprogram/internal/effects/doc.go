@@ -19,8 +19,8 @@
 // # Answers
 //
 // Yes means that some path through the source has the effect, and No that none has, within the limits below. The
-// answers between them mean that the source does not show it, and each caller chooses which way to err there.
-// A certainty is an Answer that caps the answers derived from a fact: a sure write through a pointer that is only
+// answers between them mean that the source does not show it, and each caller chooses which way to err there. An answer
+// has the type Certainty. It also caps the answers derived from a fact: a sure write through a pointer that is only
 // Likely to lead to the state is a Likely write of the state.
 //
 // A function with a body is judged by its body, never by its name. Libraries are loaded without bodies. So their

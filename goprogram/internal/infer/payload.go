@@ -115,15 +115,15 @@ func (p *Program) hasOK(e ast.Expr) bool {
 	return isPair
 }
 
-// convertedTo returns the result of a conversion of v to the type t. A JSON number in an interface is always a float64.
-// If the program converts it to an integer, its path gets that type, in all kinds of command.
+// convertedTo returns the result of a conversion of v to the type t. By default, a JSON number in an interface is a
+// float64. If the program converts it to an integer, its path gets that type, in all kinds of command.
 func convertedTo(v value, t types.Type) value {
 	in, ok := v.(input)
 	if !ok || !in.at.isView || !gotypes.IsBasicWith(in.at.typ, types.IsFloat) {
 		return v
 	}
 
-	// The element of a list does not become a byte, since a form would take the list for a []byte.
+	// The element of a list does not become a byte, since a form has no list of bytes.
 	isListed := in.at.parent == in.at.kindScope
 	if gotypes.IsBasicWith(t, types.IsInteger) && !(isByte(t) && isListed) {
 		in.at.typ = t

@@ -112,8 +112,8 @@ func Complete(p Package) (*Patch, error) {
 		}
 
 		for _, e := range c.errors {
-			// In the first pass, any other error in a file for wasip1 is a real mistake. Later passes also have the
-			// errors that the repairs have caused, which may be of any kind.
+			// In the first pass, an error in a file for wasip1 is a real mistake, unless it is about a missing or an
+			// unused name. Later passes also have the errors that the repairs have caused, which may be of any kind.
 			isOther := pass == 0 && !c.isHostFile(e.Pos) && missingName(e) == "" && !unusedError.MatchString(e.Msg)
 			if isOther || !c.repair(e) {
 				return nil, fmt.Errorf("this is no missing declaration: %w", e)

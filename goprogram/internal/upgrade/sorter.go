@@ -242,7 +242,7 @@ func (l *lifter) sourceText(e ast.Expr) string {
 // keySelectors returns the selectors, such as ".price", that lead from an item to the key for which
 // slices.BinarySearchFunc looks. The key is the only field of the key's type that the comparison reads. The result is
 // "" if there is no single such field, or if the key is a whole item.
-func (l *lifter) keySelectors(item, keySelectors types.Type) string {
+func (l *lifter) keySelectors(item, key types.Type) string {
 	var code ast.Node = l.comparison
 	if decl := l.FuncDecl(l.FuncOf(l.comparison)); decl != nil {
 		code = decl
@@ -252,11 +252,11 @@ func (l *lifter) keySelectors(item, keySelectors types.Type) string {
 	for selector := range gosource.Nodes[*ast.SelectorExpr](code) {
 		root, _ := l.VariableOf(selector)
 		v := l.localVariable(root)
-		if v != nil && types.Identical(v.Type(), item) && types.Identical(l.Info.TypeOf(selector), keySelectors) {
+		if v != nil && types.Identical(v.Type(), item) && types.Identical(l.Info.TypeOf(selector), key) {
 			paths = ordered.Add(paths, strings.TrimPrefix(l.sourceText(selector), root.Name))
 		}
 	}
-	if len(paths) != 1 || types.Identical(item, keySelectors) {
+	if len(paths) != 1 || types.Identical(item, key) {
 		return ""
 	}
 	return paths[0]

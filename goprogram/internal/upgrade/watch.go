@@ -12,7 +12,7 @@ import (
 
 // findWatched completes the description of the user's code that the module carries. It sets the hashes that an upgrade
 // compares between versions, and lists the package variables to watch: an upgrade fails if their data has changed.
-// Variables under //lockstep:ignore are added to the dropped names, so that the next upgrade may reset them.
+// Variables under //lockstep:ignore are added to the dropped names, so that an upgrade to this version may reset them.
 func (r *variableChecker) findWatched(d *digester) {
 	config := &r.found.Config
 	initialization := d.initialization(r.New)

@@ -18,14 +18,14 @@ type Scalar struct {
 	Type string
 	// Text is the contents of a string or of bytes, or else the value in its usual notation. Constants are numbers.
 	Text string
-	// IsString is set for strings and bytes.
+	// IsString is set for strings and bytes, and for the usual notation of a decimal, a UUID or an address.
 	IsString bool
 	// IsKey is set for a map's key, or a part of a key.
 	IsKey bool
 }
 
-// Record is a record: the scalars of one map entry or list element, and the keys that lead to it. A nested list or map
-// counts as its length, and its items are records of their own.
+// Record has the scalars of one map entry or list element, and the keys that lead to it. A nested list or map counts as
+// its length, and its items are records of their own.
 type Record []Scalar
 
 const (
@@ -117,11 +117,11 @@ func (s *State) SampleRecords(limit int) ([]Record, error) {
 
 	// A rank counts the records of one field, so sorting by rank interleaves the containers.
 	slices.SortStableFunc(ranked, func(a, b rankedRecord) int { return cmp.Compare(a.rank, b.rank) })
-	rows := make([]Record, min(len(ranked), limit))
-	for i := range rows {
-		rows[i] = ranked[i].record
+	records := make([]Record, min(len(ranked), limit))
+	for i := range records {
+		records[i] = ranked[i].record
 	}
-	return rows, nil
+	return records, nil
 }
 
 type rankedRecord struct {

@@ -124,7 +124,7 @@ func (r *run) searchOptions() fsmcheck.Options {
 // replay judges the files of --replay.
 //
 // The judge reports each defect only once, so each saved violation is judged alone, and gets its own result. The other
-// files, such as those of a corpus, are judged together: a single one may change no state, which proves nothing.
+// files, such as those of a corpus, are judged together, in parallel.
 func (r *run) replay(ctx context.Context, files []*logfile.File) error {
 	r.Phase("replaying")
 

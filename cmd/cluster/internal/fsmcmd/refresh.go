@@ -89,7 +89,7 @@ func (r *run) searchWhileRecording(ctx context.Context, files []*logfile.File, l
 		r.addTests(tests)
 		r.checkEntries(slices.Concat(logsOf(files), logs, tests.Logs))
 	case ctx.Err() != nil || errors.Is(testsErr, context.Canceled):
-		// The search has ended before the recording, so it has used only stale logs, and cannot pass.
+		// The search has ended before the recording, so its logs of the tests were stale, and it cannot pass.
 		names := map[string]bool{}
 		for _, log := range cached.Stale {
 			names[log.Name] = true

@@ -53,7 +53,7 @@ type Listener struct {
 	Phase func(name string)
 	// Progress gets a line that describes the current phase, and the phase's duration so far.
 	Progress func(seconds float64, line string)
-	// Found is called for each violation as soon as it is found.
+	// Found is called for each violation once the judge has confirmed and shrunk it.
 	Found func(*runner.Failure)
 	// Built gets the hash of the source. With an upgrade, it is called again with a hash of both versions.
 	Built func(id string)

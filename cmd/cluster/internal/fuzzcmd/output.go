@@ -148,7 +148,7 @@ func (f *fuzzOutput) showProgress(seconds float64, line string) {
 	f.screen.Show([]string{line})
 }
 
-// printFound announces a violation as soon as it is found, before it is shrunk.
+// printFound announces a violation while the search still runs.
 func (f *fuzzOutput) printFound(v *runner.Failure) {
 	f.screen.Settle()
 	text := cli.Terms(f.cmd).Render(v.Wording())

@@ -32,6 +32,6 @@ func undecidedIfMissing(err error) error {
 
 // ExitAlso adds a failure to report a result to the command's exit.
 func ExitAlso(exit *cli.ExitError, failed error) error {
-	worst := verdict.Worst(verdict.OfExitCode(exit.Code), verdict.Error)
+	worst := verdict.Worst(verdict.OfExitCode(exit.Code), verdict.HarnessError)
 	return &cli.ExitError{Code: worst.ExitCode(), Err: errors.Join(exit.Err, failed)}
 }

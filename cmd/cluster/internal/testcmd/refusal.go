@@ -86,7 +86,7 @@ func writeRefusal(c *cobra.Command, path string, refusal error) error {
 	if err != nil {
 		return err
 	}
-	return f.Close(verdict.Error, refusal.Error())
+	return f.Close(verdict.HarnessError, refusal.Error())
 }
 
 // IsInsideAny reports whether a path lies in one of the folders. The empty path does not.

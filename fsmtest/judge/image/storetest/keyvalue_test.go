@@ -99,7 +99,7 @@ func TestOnlyRowsCount(t *testing.T) {
 			b.commit()
 
 			found := image.Distinct(read(t, a.machine), read(t, b.machine))
-			if len(found) != 1 || !found[0].Stored || found[0].Provisional != (name == "goleveldb") {
+			if len(found) != 1 || !found[0].Stored || found[0].InLevelDB != (name == "goleveldb") {
 				t.Fatalf("for a further row: found %+v", found)
 			}
 			if found[0].NamesDatabase() == (name == "bbolt") {
