@@ -26,6 +26,7 @@ import (
 // calls Close. An App without modules or data stands for the built-in canisters.
 type App struct {
 	Spec Spec
+	// Read reads a file that a flag names, up to a limit in bytes.
 	Read workload.ReadFile
 	// Progress receives the steps of opening Spec.Data, and Warn any remarks about it or about a Go package.
 	Progress, Warn func(string)
@@ -33,7 +34,8 @@ type App struct {
 	Slow func(step string) (done func())
 	// MayUpgrade makes Open prepare the upgrades of Spec.Modules, for plans.
 	MayUpgrade bool
-	// PlanUpgrades includes a raft.FSM in that, for a plan of the user's. Otherwise only the flags upgrade one.
+	// PlanUpgrades extends MayUpgrade to a raft.FSM, for a plan of the user's. Without it, a raft.FSM is upgraded only
+	// if the flags ask for that.
 	PlanUpgrades bool
 	// ReplaysJSON makes OpenFuzz build modules that take calls in JSON even if the search would generate none.
 	ReplaysJSON bool
@@ -51,16 +53,24 @@ type App struct {
 	// Canisters has the names, principals and properties of the canisters.
 	Canisters []chaos.Canister
 
-	state     *workload.State
-	text      []byte  // the contents of Spec.Workload
-	noQueries bool    // the workload has no queries
-	corpus    *corpus // nil without Spec.Corpus
-	compiler  precompile.Compiler
-	twinsKept *usercache.Mirror // like compiler.Kept, for the modules of UseTwinModules
+	// state is the stored state in which a workload begins, or nil.
+	state *workload.State
+	// text is the contents of Spec.Workload.
+	text []byte
+	// noQueries is set if the workload has no queries.
+	noQueries bool
+	// corpus is nil without Spec.Corpus.
+	corpus *corpus
+	// compiler compiles the modules before a cluster starts. Its field Kept saves their code in the user's cache.
+	compiler precompile.Compiler
+	// twinsKept saves the compiled code of the modules of UseTwinModules in the user's cache. It may be nil.
+	twinsKept *usercache.Mirror
+	// temporary has the directories that Close removes.
 	temporary []*fsutil.TempDir
-	// paired has the built modules for which gobuild.Module.HasPair is set.
+	// paired has the built modules whose program has its own Snapshot and Restore (gobuild.Module.HasPair).
 	paired []canister.ModuleHash
-	// sources has the source of each built Go package. If it is nil, packages are built without line coverage.
+	// sources has the source of each built Go package. Only a search sets it: if it is nil, packages are built without
+	// line coverage and without the hooks for twins.
 	sources map[canister.ModuleHash][]gobuild.File
 }
 
@@ -91,11 +101,14 @@ func (a *App) openInstalled(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	principals := appproperty.Principals(namesOf(all))
 	for _, m := range all {
 		a.Canisters = append(a.Canisters,
 			chaos.Canister{Name: m.Name, Principal: principals[m.Name], Properties: m.Properties})
 	}
+
+	// Upgrades come before the install arguments, since an older version is installed first and needs one too.
 	if a.MayUpgrade {
 		if err := a.openUpgrades(ctx, principals); err != nil {
 			return err
@@ -221,6 +234,7 @@ func (a *App) Adapt(p *plan.Plan) *plan.Plan {
 	if len(a.Modules) == 0 {
 		return p
 	}
+
 	if a.state.Large() {
 		p.Time.Quiet = max(p.Time.Quiet, min(10*time.Second+a.state.Allowance(), plan.MaxTime))
 	}
@@ -231,6 +245,7 @@ func (a *App) Adapt(p *plan.Plan) *plan.Plan {
 		}
 		r.Tracker = cmp.Or(a.Spec.Tracker, r.Tracker)
 	}
+
 	if p.Workload.Name = a.Modules[0].Name; a.noQueries {
 		p.Workload.Queries, p.Workload.Stale = 0, 0
 	}

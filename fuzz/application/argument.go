@@ -30,6 +30,7 @@ func argument(m *workload.Module, text string, described *candid.Method,
 
 // givesJSON reports whether a module may get arguments in JSON although none of its calls would be generated so.
 func (s *Spec) givesJSON() bool {
+	// A call is compound if its argument is JSON with more than scalars. Candid begins with a parenthesis.
 	isCompound := func(call string) bool {
 		at := strings.IndexAny(call, "([{")
 		return at >= 0 && call[at] != '(' && !candidjson.HasOnlyScalars(call[at:])

@@ -59,10 +59,13 @@ func parseCall(text string, modules []workload.Module, query bool) (call workloa
 	if !query && !slices.Contains(m.Updates, word) && !slices.Contains(m.Queries, word) {
 		return call, fmt.Errorf("method %q of module %s is a composite query: use --query", word, m.Name)
 	}
+
 	var described *candid.Method
 	if m.Interface != nil {
 		described = m.Interface.Methods[word]
 	}
+
+	// Without ARG, arguments are generated if the method has declared types.
 	if rest = strings.TrimSpace(rest); rest == "" {
 		call.Draw = described != nil
 		return call, nil

@@ -17,7 +17,12 @@ import (
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
-// RestoreUpgrade is like precompile.Restore for the modules of a checkpoint, and for the new version of one of them.
+// Compiling a large module to machine code is slow, so the code is kept in the user's cache between commands. A command
+// works in a folder of its own, which its replicas share. A usercache.Mirror connects the two: it restores the code of
+// some modules into the folder, and its Save copies newly compiled code back.
+
+// RestoreUpgrade copies compiled code from the user's cache into dir: that of the modules of a checkpoint, and of the
+// new version of one of them. The result saves the code that is compiled there later.
 func RestoreUpgrade(dir string, from *snapshot.Checkpoint, to *workload.Module) *usercache.Mirror {
 	hashes := []canister.ModuleHash{to.Hash}
 	if contents, err := fsm.ReadContents(from); err == nil { // restoring the checkpoint reports the error
@@ -28,8 +33,8 @@ func RestoreUpgrade(dir string, from *snapshot.Checkpoint, to *workload.Module) 
 	return precompile.RestoreHashes(dir, hashes)
 }
 
-// RestoreBuiltin is like precompile.Restore for the modules of the built-in workloads. It leaves out those in
-// WebAssembly text, which compile in milliseconds.
+// RestoreBuiltin is like RestoreUpgrade for the modules of the built-in workloads. It leaves out those in WebAssembly
+// text, which compile in milliseconds.
 func RestoreBuiltin(dir string) *usercache.Mirror {
 	var hashes []canister.ModuleHash
 	for _, name := range testdata.Canisters() {
@@ -42,7 +47,7 @@ func RestoreBuiltin(dir string) *usercache.Mirror {
 
 // ShareCompiled sets up one cache of compiled modules for all runs: Spec.Cache, or else, if there are modules to
 // compile, a temporary directory with their code from the user's cache. more says that runs will install further
-// modules. say and stop are as in a precompile.Compiler.
+// modules. say receives a line before and after each compilation, and stop cancels the wait for one. Both may be nil.
 func (a *App) ShareCompiled(more bool, say func(string), stop <-chan struct{}) (err error) {
 	cache := &a.Spec.Cache
 	switch {
@@ -59,14 +64,15 @@ func (a *App) ShareCompiled(more bool, say func(string), stop <-chan struct{}) (
 		}
 		a.compiler.Kept = precompile.Restore(*cache, workload.Versions(a.Modules))
 	}
+
 	a.compiler.Cache, a.compiler.Say, a.compiler.Stop = *cache, say, stop
 	a.compiler.Modules = workload.Versions(a.Modules)
 	a.compiler.Slow = a.Compiling
 	return nil
 }
 
-// Compile fills the cache of ShareCompiled at the level of each replica, and at defaultLevel for those that have none,
-// or if there are no replicas. Replicas use different levels on purpose, to expose compiler bugs.
+// Compile fills the cache of ShareCompiled at the optimization level of each replica, and at defaultLevel for those
+// that have none, or if there are no replicas. Replicas use different levels on purpose, to expose compiler bugs.
 func (a *App) Compile(ctx context.Context, defaultLevel canister.OptLevel, replicas ...plan.Options) {
 	if len(replicas) == 0 {
 		replicas = []plan.Options{{}}
@@ -74,6 +80,7 @@ func (a *App) Compile(ctx context.Context, defaultLevel canister.OptLevel, repli
 	for _, r := range replicas {
 		levels := []canister.OptLevel{defaultLevel}
 		if r.Opt != "" {
+			// A tiered replica starts on baseline code and switches to optimized code, so it needs two levels.
 			levels = precompile.Levels(canister.OptLevel(r.Opt))
 		}
 		for _, level := range levels {
@@ -82,7 +89,8 @@ func (a *App) Compile(ctx context.Context, defaultLevel canister.OptLevel, repli
 	}
 }
 
-// SaveCompiled copies the code that was compiled so far into the user's cache, unless Spec.Cache was given.
+// SaveCompiled copies the code that was compiled so far into the user's cache, unless Spec.Cache was given. A Mirror
+// covers a fixed set of modules, so those that UseTwinModules builds later have a second one, twinsKept.
 func (a *App) SaveCompiled() {
 	a.compiler.Kept.Save()
 	a.twinsKept.Save()

@@ -26,7 +26,8 @@ import (
 // corpus is the folder of Spec.Corpus, as it was read.
 type corpus struct {
 	// files are those with calls that fit the program, sorted by name.
-	files  []corpusFile
+	files []corpusFile
+	// script has the calls of the files, with the times and replies of their rehearsal (rehearse.go).
 	script playback.Script
 }
 
@@ -50,6 +51,7 @@ func (a *App) OpenCorpus(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
+
 	// The sequences call the user who installs the modules "owner".
 	cfg.Owner = cfg.Canisters[0].Caller
 	if cfg.Owner == nil {
@@ -71,12 +73,14 @@ func (a *App) OpenCorpus(ctx context.Context, dir string) error {
 		return err
 	}
 	a.SaveCompiled()
+
 	for _, kinds := range c.script.FailingKinds(a.Modules) {
 		a.Warn("no sequence of the corpus has a successful " + display.OneLine(kinds))
 	}
 	if c.script.RationsCalls() {
 		a.Warn("some calls of the unit tests are slow, so a simulation plays their methods less often, or never")
 	}
+
 	a.corpus, a.Spec.Corpus = c, dir
 	return nil
 }

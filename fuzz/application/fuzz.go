@@ -70,6 +70,7 @@ func (t *fuzzTarget) setCache() {
 	if t.cfg.Cache = t.Spec.Cache; t.cfg.Cache != "" || usercache.Default() == nil {
 		return
 	}
+
 	modules := slices.Clone(t.Modules)
 	for _, k := range t.cfg.Canisters {
 		if k.Old != nil {
@@ -112,6 +113,8 @@ func (t *fuzzTarget) addModules(ctx context.Context, next fsm.CanisterID) error 
 	if err == nil {
 		modules, err = workload.CompleteModules(modules, nil)
 	}
+
+	// A module with the name of a stored canister is its upgrade, and the stored module becomes the old version.
 	for _, m := range modules {
 		if i := slices.Index(namesOf(t.Modules), m.Name); i >= 0 {
 			t.cfg.Canisters[i].Old, t.Modules[i] = new(t.Modules[i]), m
@@ -123,6 +126,7 @@ func (t *fuzzTarget) addModules(ctx context.Context, next fsm.CanisterID) error 
 		t.Modules, t.cfg.Canisters = append(t.Modules, m), append(t.cfg.Canisters, runner.Canister{ID: next})
 		next++
 	}
+
 	if err == nil && len(t.Modules) == 0 {
 		return fmt.Errorf("--data %s has no canister", t.Spec.Data)
 	}
@@ -146,6 +150,8 @@ func (t *fuzzTarget) describeCanisters(ctx context.Context) error {
 	if err := t.describe(); err != nil {
 		return err
 	}
+
+	// Environment variables and arguments may name any canister, so all principals are needed first.
 	names, canisters := namesOf(t.Modules), map[string]string{}
 	for i, k := range t.cfg.Canisters {
 		canisters[names[i]] = principalOf(k.ID)
@@ -156,6 +162,8 @@ func (t *fuzzTarget) describeCanisters(ctx context.Context) error {
 		t.cfg.Canisters[i].Module, t.cfg.Canisters[i].Source = m, t.sources[m.Hash]
 		t.cfg.Canisters[i].ModuleFlags = t.Spec.moduleFlags(m.Name)
 	}
+
+	// The old modules are set before --init, whose text is encoded for them too.
 	olds, oldsErr := appproperty.ByModule(t.unnamed(t.Spec.UpgradeFrom), names)
 	inits, initsErr := appproperty.Inits(unnamedInits(t.Spec.Inits, t.Modules), names, t.principals)
 	args, argsErr := appproperty.Inits(t.unnamed(t.Spec.UpgradeArgs), names, t.principals)
@@ -163,6 +171,7 @@ func (t *fuzzTarget) describeCanisters(ctx context.Context) error {
 	err := errors.Join(t.apply("--upgrade-from", olds, oldsErr, setOld), t.apply("--init", inits, initsErr, t.setInit),
 		t.apply("--upgrade-arg", args, argsErr, setUpgradeArg))
 
+	// An old version that could not be built is left to the native judge (see setOldOfSearch).
 	for i, name := range names {
 		if v := t.Olds[name]; v != nil && v.Unbuilt != nil {
 			t.cfg.Canisters[i].DropOld()
@@ -186,6 +195,7 @@ func (t *fuzzTarget) setOldOfSearch(ctx context.Context, k *runner.Canister, pat
 		return nil
 	}
 
+	// The old module is missing. That is only a warning if the native judge can run, which it cannot with --data.
 	runsNatively := t.Spec.Data == ""
 	if !runsNatively || ctx.Err() != nil {
 		return err
@@ -211,6 +221,7 @@ func (t *fuzzTarget) apply(flag string, values map[string]string, err error,
 	return err
 }
 
+// setOld reads or builds the version that --upgrade-from gives for k, and makes it k.Old.
 func (a *App) setOld(ctx context.Context, k *runner.Canister, path string) error {
 	if k.Restored {
 		return wording.Errorf("canister %s begins with its module in --data", k.Name)
@@ -229,12 +240,15 @@ func (a *App) setOld(ctx context.Context, k *runner.Canister, path string) error
 		}
 		return err
 	}
+
+	// An old module without an interface is assumed to have that of the new one.
 	if k.Old, old.Variables = &old, k.Variables; old.Interface == nil && k.Interface != nil {
 		old.Describe(k.Interface)
 	}
 	return nil
 }
 
+// setInit encodes the text of --init for k, and for its old version if it has one.
 func (t *fuzzTarget) setInit(k *runner.Canister, text string) (err error) {
 	if k.Restored {
 		return wording.Errorf("canister %s is installed already, in --data: use --upgrade-arg", k.Name)
@@ -256,10 +270,13 @@ func setUpgradeArg(k *runner.Canister, text string) (typed error) {
 	if k.UpgradeArg, typed = initArgument(&k.Module, text); typed == nil {
 		return nil
 	}
+
 	arg, err := candid.Encode(text, nil)
 	if err != nil {
 		return typed
 	}
+
+	// A bare number is encoded as an int, which may not be the type that the module expects.
 	parts, _ := candid.Parts(nil, arg)
 	isInt := func(p candid.Part) bool { return p.Type.Kind == candid.Int }
 	if !strings.Contains(text, ":") && slices.ContainsFunc(parts, isInt) {
@@ -279,10 +296,12 @@ func (t *fuzzTarget) addMessages() error {
 			texts[i], _ = appproperty.Expand(texts[i], t.principals)
 		}
 	}
+
 	err := t.readMessages()
 	if t.cfg.Calls = t.Calls; err != nil || t.Spec.Workload == "" {
 		return err
 	}
+
 	w, err := t.parseWorkload()
 	if err == nil {
 		w, err = w.For(t.Modules)
@@ -295,6 +314,7 @@ func (t *fuzzTarget) addMessages() error {
 			return wording.Errorf("--workload calls canister %s, which is no --module", name)
 		}
 	}
+
 	for i := range min(w.Len(), workloadSeeds) {
 		t.cfg.Messages = append(t.cfg.Messages, w.Message(t.seed, i))
 	}

@@ -55,7 +55,7 @@ type Target struct {
 	Address string
 	// Cache is the directory of compiled modules that the replicas share.
 	Cache string
-	// Upgradable is as in Resume.
+	// Upgradable names the canisters that may have another module, since the caller will upgrade them.
 	Upgradable []string
 }
 
@@ -71,6 +71,9 @@ func (a *App) Install(ctx context.Context, t Target) ([]Installation, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the cluster's canisters: %w", err)
 	}
+
+	// An install argument may name a canister that does not exist yet, so the principals are predicted, and verified at
+	// the end.
 	all, missing, principals, err := a.planInstall(there, next, t.Upgradable)
 	if err == nil {
 		err = a.giveArguments(missing, principals)
@@ -78,6 +81,8 @@ func (a *App) Install(ctx context.Context, t Target) ([]Installation, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// Each module is compiled into the shared cache first, so that slow compilation cannot cause a timeout.
 	kept := precompile.Restore(t.Cache, missing)
 	for _, m := range missing {
 		done := a.Compiling(m)
@@ -105,6 +110,7 @@ func (a *App) planInstall(there []node.CanisterReport, next uint64, upgradable [
 	for _, c := range there {
 		principals[c.Name], hashes[c.Name], used[c.ID] = principalOf(fsm.CanisterID(c.ID)), c.Module, true
 	}
+
 	for _, m := range a.Modules {
 		hash, kept := hashes[m.Name]
 		if kept && hash != m.Hash.String() && !slices.Contains(upgradable, m.Name) {
@@ -133,6 +139,8 @@ func (t Target) canisters(ctx context.Context) (_ []node.CanisterReport, next ui
 	if err != nil {
 		return nil, 0, err
 	}
+
+	// The status lacks the next ID, so it is read from the newest state.
 	held, err := t.Client.HoldState(ctx, address, uint64(fsm.NewestRound))
 	if err != nil {
 		return nil, 0, err

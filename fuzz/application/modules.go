@@ -45,11 +45,14 @@ func (a *App) ReadModule(ctx context.Context, path string) (*gobuild.Module, err
 	return m, m.NotForClusters
 }
 
+// readAnyModule is like ReadModule, but also returns a package that cannot work on a cluster.
 func (a *App) readAnyModule(ctx context.Context, path string) (*gobuild.Module, error) {
 	if path == "-" || !gobuild.IsPackage(path) {
 		file, err := a.Read(path, workload.MaxModuleBytes)
 		return &gobuild.Module{Wasm: file}, err
 	}
+
+	// A search's module gets line coverage and the hooks for twins. It takes calls in JSON only if they may be needed.
 	done := announceBuild(ctx, path, a.slow)
 	forSearch := a.sources != nil
 	options := gobuild.Options{Cache: usercache.Default(), Cover: forSearch, Twins: forSearch}
@@ -61,6 +64,7 @@ func (a *App) readAnyModule(ctx context.Context, path string) (*gobuild.Module, 
 	if err != nil {
 		return nil, err
 	}
+
 	for _, warning := range m.Warnings {
 		a.Warn(a.Olds.reword(warning))
 	}
@@ -188,6 +192,7 @@ func (a *App) describe() error {
 	if err != nil {
 		return fmt.Errorf("--did: %w", err)
 	}
+
 	for i := range a.Modules {
 		m := &a.Modules[i]
 		if limits != "" {

@@ -22,6 +22,7 @@ type OldVersion struct {
 	// Unbuilt is set by App.OpenFuzz if the old version of a raft.FSM has no module, and says why.
 	Unbuilt error
 
+	// tree is the extracted git revision, or nil if the version is a plain path.
 	tree *gitrev.Tree
 }
 

@@ -41,6 +41,7 @@ func (a *App) dropBrokenGetters() error {
 		return nil
 	}
 
+	// Try the getters without Raft, in the initial state.
 	defer a.slow("trying the getters")()
 	cfg, err := a.RunnerConfig()
 	if err != nil {

@@ -14,6 +14,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
+// The clients of a cluster can play the sequences of a corpus. Each sequence is rehearsed first, on one machine without
+// Raft. The result is a playback.Script: the calls that a client can make, with their times and replies.
+
 // A run on a cluster has time for few calls. These bound the calls of a sequence, and the repetitions of one call.
 const (
 	maxSequenceCalls = 2000
@@ -97,6 +100,7 @@ func rehearseSequence(r *runner.Runner, steps []sequence.Step) (played playback.
 		}
 	}
 
+	// A final wait becomes a step with a time and no call.
 	end := clockOf(r)
 	if len(played) > 0 && end.Sub(played[len(played)-1].At) >= time.Millisecond {
 		played = append(played, playback.Step{At: end})

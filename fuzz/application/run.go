@@ -39,6 +39,8 @@ func (a *App) OpenRun(ctx context.Context, c *chaos.RunConfig) (r Run, err error
 	if err := a.openResumed(ctx, Resume{Dir: c.Cluster.Dir}); err != nil {
 		return r, err
 	}
+
+	// The calls are generated unless the flags name some. A corpus needs generated calls too, to mix with its own.
 	onlyQueries := !slices.ContainsFunc(a.Modules, func(m workload.Module) bool { return len(m.Updates) > 0 })
 	var w *workload.Workload
 	if len(a.Modules) > 0 && (!a.Spec.HasMessages() || a.Spec.Corpus != "") {
@@ -52,6 +54,7 @@ func (a *App) OpenRun(ctx context.Context, c *chaos.RunConfig) (r Run, err error
 	if err != nil {
 		return r, err
 	}
+
 	ticks := slices.ContainsFunc(c.Modules, func(m workload.Module) bool { return m.Ticks })
 	r.NoRounds, c.NoProperties = onlyQueries && len(c.Needed) == 0 && !ticks, a.Spec.NoProperties
 	if err := a.runArguments(c); err != nil {
@@ -79,6 +82,7 @@ func bindWhenRunning(ctx context.Context, c *chaos.RunConfig, w **workload.Workl
 		}
 	}
 
+	// The run calls c.Arguments once the cluster is up, so the binding is added to that callback.
 	given, needed, giveArguments := c.Modules, c.Needed, c.Arguments
 	c.Arguments = func(modules []workload.Module, principals map[string]string) error {
 		stored := slices.DeleteFunc(slices.Clone(needed), func(name string) bool {
@@ -183,11 +187,13 @@ func (a *App) runWorkload(c *chaos.RunConfig) (w *workload.Workload, err error) 
 		}
 		return w, err
 	}
+
 	if w = workload.Default(); a.Spec.Workload != "" {
 		if w, err = a.parseWorkload(); err != nil {
 			return nil, fmt.Errorf("--workload: %w", err)
 		}
 	}
+
 	required := w.Canisters()
 	if localcluster.HasCluster(c.Cluster.Dir) { // whether it has the required canisters is known only once it runs
 		c.Needed, required = required, nil

@@ -12,12 +12,16 @@ import (
 
 // Spec describes an application. Each field is a flag, in the syntax of its help.
 type Spec struct {
+	// These have the values of --module, --did, --init, --limits, --call and --query.
 	Modules, Interfaces, Inits, Limits, Calls, Queries []string
-	Caller, Workload, Data, Tracker                    string
-	NoProperties                                       bool
+	// These have the values of --caller, --workload, --data and --tracker.
+	Caller, Workload, Data, Tracker string
+	// NoProperties keeps the modules' properties from being judged.
+	NoProperties bool
 	// NoUnitTests keeps a search and chaos from running the tests of Go packages. It changes no replay.
 	NoUnitTests bool
-	// PreferFSM is set by SelectFSM. Its flag is --fail-on snapshots.
+	// PreferFSM builds a package's raft.FSM in place of its ordinary program. SelectFSM sets it, for --fail-on
+	// snapshots.
 	PreferFSM bool
 	// Corpus is the directory whose sequences clients play. It is not for App.OpenFuzz.
 	Corpus string
@@ -110,6 +114,8 @@ func (s *Spec) ValidateOutside(out string) error {
 		// Errors of --data itself are reported when it is opened.
 		return nil
 	}
+
+	// Each parent is compared as a file, since different paths may name one directory.
 	for _, folder := range [][2]string{{"--out", out}, {"TMPDIR", os.TempDir()}} {
 		dir, err := filepath.Abs(folder[1])
 		for ; folder[1] != "" && err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {

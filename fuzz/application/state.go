@@ -44,6 +44,7 @@ func (a *App) openData(ctx context.Context) error {
 	if err := a.OpenState(start, modules); err != nil {
 		return err
 	}
+
 	for _, k := range a.Stored.Contents.Canisters {
 		if i := slices.Index(namesOf(a.Modules), k.Name); i >= 0 {
 			a.Canisters = append(a.Canisters,
@@ -66,12 +67,15 @@ func (a *App) OpenState(s *workload.State, modules []workload.Module) error {
 		}
 		return nil
 	}
+
 	if err := a.configure(); err != nil {
 		return err
 	}
 	if err := a.dropBrokenGetters(); err != nil {
 		return err
 	}
+
+	// Check the workload of one seed now, so that a wrong name or argument is reported before a cluster starts.
 	load, err := a.Load(1)
 	if err != nil || load.Text == nil && a.Spec.Workload == "" {
 		return err

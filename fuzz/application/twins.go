@@ -22,6 +22,9 @@ func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 		if i < 0 || !gobuild.IsPackage(path) {
 			continue
 		}
+
+		// Twins judge every raft.FSM. They may judge another package if --fail-on is given, or if it has its own
+		// Snapshot and Restore.
 		isFSM := IsFSM(cfg.Canisters[i].Module)
 		if !isFSM && len(cfg.FailOn) == 0 && !slices.Contains(a.paired, cfg.Canisters[i].Hash) {
 			continue

@@ -23,7 +23,8 @@ func (a *App) openUpgrades(ctx context.Context, principals map[string]string) er
 		return fmt.Errorf("--upgrade-arg: %w", err)
 	}
 
-	// If a plan's upgrades can be meant for another module, it may be a generated one, which must repeat its run.
+	// Without flags for upgrades, a plan upgrades a raft.FSM only if no other module keeps its state. Otherwise the
+	// plan may be a generated one, whose upgrades were meant for that other module, and which must repeat its run.
 	isOther := func(m workload.Module) bool { return m.KeepsState && !IsFSM(m) }
 	upgradesFSM := a.PlanUpgrades && len(olds)+len(args) == 0 && !slices.ContainsFunc(a.Modules, isOther)
 

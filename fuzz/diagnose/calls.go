@@ -25,29 +25,40 @@ const maxCalls, maxArgBytes = 50_000, 64 << 20
 
 // calls holds what one canister has run, in the order of the log.
 type calls struct {
-	// The calls begin with the installation, if the log has it. Otherwise they begin in the checkpoint, which is of round.
+	// installation is the message with which the calls begin, or nil if the log lacks it.
 	installation *fsm.Message
-	installedAt  int64
-	checkpoint   string
-	round        fsm.RoundNumber
-	module       workload.Module
+	// installedAt is the time of the installation, in Unix nanoseconds.
+	installedAt int64
+	// checkpoint is the folder of the state in which the calls begin if there is no installation.
+	checkpoint string
+	// round is the last round in that checkpoint.
+	round fsm.RoundNumber
+	// module is the canister's first module. Its Wasm is nil until the canister has one.
+	module workload.Module
 
-	limits     []string
+	// limits has the text of each change of limits.
+	limits []string
+	// upgradeArg is the argument of the last upgrade to the same module.
 	upgradeArg []byte
-	list       []timedStep
-	argBytes   int
-	// succeeded has the calls that may have issued IDs, and messages decodes them.
+	// list has the calls and upgrades.
+	list []timedStep
+	// argBytes is the total size of the arguments in list.
+	argBytes int
+	// succeeded has the successful calls, whose replies may have issued IDs.
 	succeeded *value.Call
-	messages  value.Cache
+	// messages caches the decoded arguments and replies.
+	messages value.Cache
 	// obstacle says why the list cannot be replayed, or is "".
 	obstacle string
 }
 
+// timedStep is a step with the time of its round, in Unix nanoseconds.
 type timedStep struct {
 	sequence.Step
 	time int64
 }
 
+// anonymous is the principal of a call without a caller.
 var anonymous = []byte{4}
 
 func callerOf(m *fsm.Message) []byte {
@@ -64,7 +75,7 @@ func (c *calls) add(m *fsm.Message, r *fsm.Result, time int64) {
 	case c.obstacle != "":
 	case m.Kind == fsm.KindUpdate:
 		step.Action, step.Caller, step.Method, step.Arg = sequence.Call, callerOf(m), m.Method, m.Arg
-	case r.Status != fsm.StatusReplied:
+	case r.Status != fsm.StatusReplied: // a failed change of the canister is left out
 	case m.Kind == fsm.KindInstall && c.module.Wasm == nil:
 		c.installation, c.installedAt = m, time
 	case m.Kind == fsm.KindLimits:
@@ -90,7 +101,8 @@ func (c *calls) add(m *fsm.Message, r *fsm.Result, time int64) {
 	}
 }
 
-// bind finds the references of a call, whose result is r. Without Raft, the program issues other random IDs.
+// bind finds the references of a call: the values in its argument that earlier replies have issued. r is its result.
+// Without Raft, the program issues other random IDs, which the replay puts in their place.
 func (c *calls) bind(step *sequence.Step, r *fsm.Result) {
 	if c.messages == nil {
 		c.messages = value.Cache{}
@@ -122,6 +134,7 @@ func (d *diagnoser) shrinkCalls(ctx context.Context, r *replayed) (runner.Accoun
 			alone, f = moved, g
 		}
 	}
+
 	before := countCalls(f.Trace.Steps())
 	if before == 0 && r.calls.installation == nil { // the cause lies before the checkpoint
 		return runner.Account{}, fmt.Errorf("no log reaches back beyond round %d", r.calls.round)
@@ -147,7 +160,7 @@ func (d *diagnoser) shrinkCalls(ctx context.Context, r *replayed) (runner.Accoun
 	return v.Account, nil
 }
 
-// summary returns the first line of the story of v, which was shrunk from so many calls.
+// summary returns the first line of the story of v. before is the number of calls before shrinking.
 func summary(t *runner.Target, v *runner.Failure, c *calls, before int) (string, error) {
 	shrunk, err := t.Parse("the shrunk calls", v.Text)
 	if err != nil {
@@ -177,8 +190,8 @@ func countCalls(steps []sequence.Step) (n int) {
 	return n
 }
 
-// replayCalls makes the calls on a new machine, each that many nanoseconds earlier than in the log. It fails unless
-// they break the property as the log did. The caller must close the runner.
+// replayCalls makes the calls on a new machine, with their times in the log moved back by earlier nanoseconds. It fails
+// unless they break the property as the log did. The caller must close the runner.
 func (d *diagnoser) replayCalls(ctx context.Context, r *replayed, earlier int64) (*runner.Runner,
 	*runner.Counterexample, error) {
 	target, err := runner.NewTarget(d.configOf(&r.calls, earlier))
@@ -193,6 +206,8 @@ func (d *diagnoser) replayCalls(ctx context.Context, r *replayed, earlier int64)
 	subject := d.canister + "." + d.property + " "
 	alone.Wanted = func(f *runner.Counterexample) bool { return strings.HasPrefix(f.Error(), subject) }
 	alone.Ended = func() bool { return ctx.Err() != nil || alone.Work > maxRoundsWork }
+
+	// Waits give each call its time. A final rest, at the time of the failure, checks the at_rest_* properties too.
 	err = alone.Begin()
 	for _, s := range append(slices.Clip(r.calls.list), timedStep{sequence.Step{Action: sequence.Rest}, r.failedAt}) {
 		if wait := s.time - earlier - alone.Explorer.Time(); err == nil && wait > 0 {

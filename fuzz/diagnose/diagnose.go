@@ -106,7 +106,8 @@ func Run(ctx context.Context, c Config, source Source) *Diagnosis {
 type diagnoser struct {
 	Config
 	failure
-	engine  *canister.Engine
+	engine *canister.Engine
+	// scratch is a temporary folder for checkpoints.
 	scratch string
 }
 
@@ -121,6 +122,7 @@ func (d *diagnoser) run(ctx context.Context, source Source) (_ runner.Account, e
 	}
 	defer os.RemoveAll(d.scratch)
 
+	// The first log whose replay fails as the run did is explained. If none does, the first log's error is returned.
 	var first error
 	for _, l := range source(d.round) {
 		r, err := d.replayRounds(ctx, l)

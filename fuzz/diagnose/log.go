@@ -23,10 +23,11 @@ type Source func(fsm.RoundNumber) []log
 
 // log is a state, and the entries that follow it.
 type log struct {
-	// checkpoint is the state's folder, or "" for the empty state. round is its last round.
+	// checkpoint is the state's folder, or "" for the empty state.
 	checkpoint string
-	round      fsm.RoundNumber
-	entries    iter.Seq2[*raft.Log, error]
+	// round is the last round in that state.
+	round   fsm.RoundNumber
+	entries iter.Seq2[*raft.Log, error]
 }
 
 // Entries returns the Source of a simulation's log. start is nil for the empty state.
@@ -125,6 +126,7 @@ func logOf(replica string, round fsm.RoundNumber) (l log, found bool) {
 		return l, false
 	}
 
+	// A start is usable if the log continues it without a gap, and it is not after the round.
 	for _, s := range timeline.StartsOf(folder) {
 		at := fsm.RoundNumber(s.Round)
 		isUsable := first <= s.Index+1 && at <= round

@@ -25,7 +25,8 @@ import (
 const (
 	maxRoundsWork = 30_000_000_000
 	maxChecksWork = 5_000_000_000
-	roundWork     = 500_000
+	// roundWork is the work of a round, in addition to its fuel.
+	roundWork = 500_000
 )
 
 const (
@@ -39,12 +40,14 @@ var errTooLong = errors.New("the log is too long to replay")
 
 // replayed is the result of the exact replay of a log.
 type replayed struct {
-	// story has the last rounds up to the first one after which the property is false. That has the time failedAt, and
-	// reason is as appproperty.Judge returns it.
-	story    *story.Story
+	// story has the last rounds up to the first one after which the property is false. It is nil until then.
+	story *story.Story
+	// failedAt is the time of that round, in Unix nanoseconds.
 	failedAt int64
-	reason   string
-	calls    calls
+	// reason says why the property is false, as appproperty.Judge returns it.
+	reason string
+	// calls has the canister's calls up to that round, for the replay without Raft.
+	calls calls
 	// notes are for any story of this log.
 	notes []string
 }
@@ -62,13 +65,15 @@ type player struct {
 	replayed
 	machine *fsm.Machine
 
-	// id is the canister's, once it exists. printed is its output since it was last taken.
-	id      fsm.CanisterID
+	// id is the canister's ID, once it exists.
+	id fsm.CanisterID
+	// printed is the canister's output in the current round or query.
 	printed []string
 	// recent has the moments before and after each of the newest rounds in which the canister ran.
 	recent []moment
 	// began is the time of the first state that has the canister.
-	began            int64
+	began int64
+	// work is spent on rounds, and checksWork on queries of the property.
 	work, checksWork uint64
 }
 
@@ -164,6 +169,8 @@ func (p *player) watch(ctx context.Context, round *fsm.Round, result *fsm.RoundR
 		return view.Release()
 	}
 
+	// Keep the state only if it is the first, or if the canister has run or changed. The story needs one state more
+	// than it shows rounds, to compare the first of them with.
 	isFirst := len(p.recent) == 0
 	isEarlier := status.Round <= p.Since
 	if round != nil && !isEarlier {
@@ -186,7 +193,8 @@ func (p *player) watch(ctx context.Context, round *fsm.Round, result *fsm.RoundR
 	return nil
 }
 
-// begin notes the canister's first module. With saves, the calls are to begin in the current state.
+// begin notes the canister's first module. If saves is set, it writes the current state as the checkpoint in which the
+// replay without Raft begins.
 func (p *player) begin(c *statesource.Canister, saves bool) error {
 	wasm, err := c.Module()
 	if err != nil {
@@ -230,6 +238,7 @@ func (p *player) eventsOf(round *fsm.Round, result *fsm.RoundResult) (events []r
 
 	for i := range round.Messages {
 		m, r := &round.Messages[i], &result.Results[i]
+		// A retry gets the result of an earlier round, or of an earlier message in this one, and does not run.
 		isRetry := r.Round != result.Round || m.Session != 0 && seen[sent{m.Session, m.Sequence}]
 		didNotRun := r.Status == fsm.StatusRefused || r.Status == fsm.StatusStale || r.Status == fsm.StatusSessionExpired
 		if m.Canister != p.canister || isRetry || didNotRun {
@@ -268,6 +277,7 @@ func (p *player) check(status fsm.MachineStatus) {
 	if status.Round != p.round && !looksEarlier {
 		return
 	}
+
 	result := p.ask()
 	verdict, reason := appproperty.Judge(result)
 	if verdict != appproperty.Fails {

@@ -31,7 +31,8 @@ type Signatures struct {
 }
 
 type codecCanister struct {
-	name        string
+	name string
+	// first has the methods in the initial state, and last those after an upgrade.
 	first, last *methodSet
 	isFSM       bool
 }
@@ -39,7 +40,8 @@ type codecCanister struct {
 // methodSet describes the methods of one version of a module.
 type methodSet struct {
 	// types has the argument types of each exported method, or nil if the interface does not declare them.
-	types       map[string][]*candid.Type
+	types map[string][]*candid.Type
+	// description is the module's Candid interface, or nil.
 	description *candid.Description
 }
 
@@ -101,7 +103,8 @@ func (c *Codec) canister(name string) *codecCanister {
 
 // versions tracks which version of its module each canister runs, as the steps of a sequence are parsed or formatted.
 type versions struct {
-	codec    *Codec
+	codec *Codec
+	// upgraded names the canisters that the steps so far have upgraded.
 	upgraded []string
 }
 

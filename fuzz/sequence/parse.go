@@ -30,9 +30,12 @@ const (
 type parser struct {
 	versions
 	sequence Sequence
-	version  int
-	labels   map[int]bool
-	rest     string // of the current line
+	// version is the format's version, from the file's first line.
+	version int
+	// labels has the labels of the steps so far.
+	labels map[int]bool
+	// rest is the unread part of the current line.
+	rest string
 }
 
 // Parse reads a saved sequence of the application. An error names the file and the line.
@@ -41,6 +44,7 @@ func (c *Codec) Parse(name string, file []byte) (*Sequence, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
+
 	p := &parser{codec: c, sequence: Sequence{Name: name}, labels: map[int]bool{}}
 	number, begun := 0, false
 	for line := range strings.Lines(string(text)) {
@@ -57,6 +61,7 @@ func (c *Codec) Parse(name string, file []byte) (*Sequence, error) {
 			return nil, fmt.Errorf("%s:%d: %w", name, number, err)
 		}
 	}
+
 	if !begun {
 		return nil, fmt.Errorf("%s: the file is empty: want a sequence that begins with %q", name, FormatName+" 1")
 	}
@@ -112,10 +117,12 @@ func (p *parser) end() error {
 	return nil
 }
 
+// line reads a line after the header: an option, or a step with an optional label.
 func (p *parser) line() (err error) {
 	if len(p.sequence.Steps) == maxFileSteps {
 		return fmt.Errorf("the sequence has more than %d steps", maxFileSteps)
 	}
+
 	// A line without a label gets one above maxLabel, to which no other line can refer.
 	s := Step{Label: maxLabel + 1 + len(p.sequence.Steps)}
 	line := p.rest
@@ -123,6 +130,8 @@ func (p *parser) line() (err error) {
 	if first == "option" {
 		return p.option()
 	}
+
+	// The first word is read again, as a label if it has only digits, and otherwise as the start of the step.
 	if p.rest = line; first != "" && strings.Trim(first, "0123456789") == "" {
 		if s.Label, err = p.number("label", 1, maxLabel); err != nil {
 			return err
@@ -131,12 +140,14 @@ func (p *parser) line() (err error) {
 			return fmt.Errorf("two steps have the label %d", s.Label)
 		}
 	}
+
 	if err := p.step(&s); err != nil {
 		return err
 	}
 	if need := p.neededVersion(&s); need > p.version {
 		return fmt.Errorf("this step needs the first line \"%s %d\"", FormatName, need)
 	}
+
 	p.note(&s)
 	p.labels[s.Label], p.sequence.Steps = true, append(p.sequence.Steps, s)
 	return p.end()
@@ -178,6 +189,7 @@ func (p *parser) step(s *Step) error {
 		return fmt.Errorf("unknown step %q: want USER calls, %s", display.Shortened(first),
 			strings.Join(actionWords[Run:], ", "))
 	}
+
 	switch s.Action = Run + Action(i); {
 	case s.Action == Rest:
 		return nil
@@ -195,6 +207,8 @@ func (p *parser) step(s *Step) error {
 	default:
 		s.Canister = p.word()
 	}
+
+	// A canister that the application creates is named by its principal. Only a configured one can be upgraded.
 	if _, err := canister.ParsePrincipal(s.Canister); p.of(s.Canister) == nil &&
 		(err != nil || s.Action == Upgrade) {
 		return p.noCanister(s.Canister)
@@ -224,6 +238,7 @@ func (p *parser) method(s *Step) error {
 		s.Method, err = strconv.Unquote(text)
 		return err
 	}
+
 	dot := strings.LastIndexByte(word, '.')
 	if dot < 0 {
 		return fmt.Errorf("invalid method %q: want CANISTER.METHOD", display.Shortened(word))
@@ -263,6 +278,7 @@ func (p *parser) modifiers(s *Step) (err error) {
 			return fmt.Errorf("unexpected %q in a step %q", display.Shortened(word), actionWords[s.Action])
 		}
 	}
+
 	if err == nil && s.Action.Delivers() && !p.labels[s.Of] {
 		return errors.New(`want "of LABEL", with the label of the earlier step that has made the call`)
 	}
@@ -305,6 +321,7 @@ func (p *parser) argumentTypes(s *Step) ([]*candid.Type, error) {
 	return nil, fmt.Errorf("module %s does not export the method %q", s.Canister, display.Shortened(s.Method))
 }
 
+// call reads the rest of a line that begins with "USER calls".
 func (p *parser) call(s *Step, user string) (err error) {
 	s.Action = Call
 	if i := slices.IndexFunc(p.codec.users, func(u User) bool { return u.Name == user }); i >= 0 {
@@ -323,6 +340,8 @@ func (p *parser) call(s *Step, user string) (err error) {
 	if err := p.modifiers(s); err != nil {
 		return err
 	}
+
+	// The argument is the rest of the line.
 	text := p.rest
 	if p.rest = ""; text == "" {
 		text = "()"

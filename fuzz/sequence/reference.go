@@ -14,12 +14,14 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// A reference is written as: with VALUE from LABEL at PATH.
+// A reference says that a value in a call's argument, such as an ID, came from the reply of an earlier step. A replay
+// can then use the value that this reply has now. It is written as: with VALUE from LABEL at PATH.
 
 // maxReferences limits the references of a step. An argument of value.MaxMessageBytes cannot have more.
 const maxReferences = value.MaxMessageBytes / 2
 
-// Relabeled returns the references with the labels that labels has for theirs. It leaves out those that have none.
+// Relabeled returns the references with new labels. labels maps each old label to its new one. A reference to a step
+// that has no new label is left out.
 func Relabeled(references []value.Reference, labels map[int]int) (kept []value.Reference) {
 	for _, r := range references {
 		if r.Of = labels[r.Of]; r.Of != 0 {

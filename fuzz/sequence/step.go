@@ -46,8 +46,8 @@ type Step struct {
 	Translation *Translation
 	// References name the values in Arg that came from earlier replies. Copies of a step share them.
 	References []value.Reference
-	// Of and nth identify the outstanding call that the step acts on. Of is the label of the step that made the call,
-	// and nth is the number of calls of the same method that that step made before it.
+	// Of and Nth identify the outstanding call that the step acts on. Of is the label of the step that made the call,
+	// and Nth is the number of calls of the same method that that step made before it.
 	Of, Nth int
 	// Times, if not 0, is how often a user's call is made. All outstanding calls complete after each repetition.
 	Times int
@@ -60,8 +60,8 @@ type Step struct {
 	Answer int
 	// Trap injects a trap into the callback that this step runs.
 	Trap bool
-	// Full, if not 0, injects a full queue: the full-th call that the canister tries to make in this step fails, as do
-	// all later ones.
+	// Full, if not 0, injects a full queue. It is the number, from 1, of the first call that the canister fails to make
+	// in this step. All its later calls in the step fail too.
 	Full int
 	// Inert is set when a step is applied and no canister is affected: a query, an update that traps, or the drop of a
 	// request that has timed out.
@@ -72,7 +72,9 @@ type Step struct {
 // empty trace.
 type Trace struct {
 	Step
+	// Before is the trace without its last step.
 	Before *Trace
+	// length is the number of steps.
 	length int
 	// calls is like length, but counts each repetition of a repeated call as a step.
 	calls int
@@ -93,6 +95,7 @@ func (t *Trace) Size() int {
 	return t.calls
 }
 
+// Then returns the trace with s as a further step. It does not change t.
 func (t *Trace) Then(s Step) *Trace {
 	return &Trace{Step: s, Before: t, length: t.Len() + 1, calls: t.Size() + max(s.Times, 1)}
 }

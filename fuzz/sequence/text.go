@@ -35,15 +35,18 @@ func (a Action) String() string { return actionWords[a] }
 // Sequence is a list of steps, with the options needed to replay them.
 type Sequence struct {
 	// Name is the name of the sequence's file, for use in output and errors.
-	Name      string
-	Steps     []Step
+	Name  string
+	Steps []Step
+	// SelfCalls allows faults in a canister's calls to itself.
 	SelfCalls bool
-	FailOn    Set[Problem]
+	// FailOn has the warnings that count as violations in a replay of this sequence.
+	FailOn Set[Problem]
 	// Generated is set by ReadFile if a search has saved the file for its coverage, and it was not edited or renamed.
 	Generated bool
-	// Recorded is the same for a log that was recorded from a command.
+	// Recorded is set by ReadFile for a log that was recorded from a command, and not edited or renamed.
 	Recorded bool
-	// OfTest is the same for the calls of a unit test. Generated is then set too, since the user has not chosen them.
+	// OfTest is set by ReadFile for the unedited calls of a unit test. Generated is then set too, since the user has
+	// not chosen them.
 	OfTest bool
 	// Missing is the first called method that a raft.FSM's module lacks, as CANISTER.METHOD, or "".
 	Missing string
@@ -78,6 +81,7 @@ func (c *Codec) Lines(steps []Step) []string {
 	return lines
 }
 
+// line returns the text of a step, without its label. methods describes the step's canister, and may be nil.
 func (c *Codec) line(s *Step, methods *methodSet) string {
 	words := []string{actionWords[s.Action]}
 	add := func(wanted bool, more ...string) {
@@ -88,6 +92,7 @@ func (c *Codec) line(s *Step, methods *methodSet) string {
 	if s.Action == Call {
 		words = []string{c.UserName(s.Caller), "calls"}
 	}
+
 	add(s.Action == Wait, time.Duration(s.Number).String())
 	add(s.Action == Call || s.Action.Delivers(), MethodText(s.Canister, s.Method))
 	add(s.Action >= Timer && s.Action <= Upgrade, s.Canister)
@@ -130,6 +135,7 @@ func (c *Codec) argumentText(methods *methodSet, method string, arg []byte) stri
 		fieldNames = methods.description.Names()
 	}
 
+	// Use the most readable text that encodes to the same bytes. Hexadecimal always does.
 	if text, err := candid.Decode(arg, fieldNames); err == nil {
 		for _, candidate := range []string{c.Readable(text), text} {
 			if again, err := c.parseArgument(candidate, types); err == nil && bytes.Equal(again, arg) {

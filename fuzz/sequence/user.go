@@ -41,6 +41,7 @@ func Users(owner []byte) map[string]string {
 	return texts
 }
 
+// NewUsers returns the simulated users. owner is the principal of the user "owner", or nil for the default.
 func NewUsers(owner []byte) []User {
 	if owner == nil {
 		owner = userPrincipal(OwnerName)
@@ -62,6 +63,7 @@ func (c *Codec) UserName(p []byte) string {
 	return canister.PrincipalText(p)
 }
 
+// IsCanister reports whether a principal is a canister's, and not a user's.
 func IsCanister(principal []byte) bool {
 	_, is := canister.CanisterOf(principal)
 	return is
