@@ -25,8 +25,9 @@ const (
 	searchTimeDivisor = 4
 	// minCorpusTime is the time that the corpus may take however short the search is.
 	minCorpusTime = 30 * time.Second
-	// generatedFileWork limits the work of a check of twins on one long generated file. The work of trying all
-	// snapshots grows at least with the square of the length, and such a file may have thousands of steps.
+	// generatedFileWork limits the work of a check of twins on one long generated file. Work is in units of fuel, each
+	// about a nanosecond, so this is some 10 s. The work of trying all snapshots grows at least with the square of the
+	// length, and such a file may have thousands of steps.
 	generatedFileWork = 10_000_000_000
 	// longFile is the number of steps above which a file is long.
 	longFile = 64
@@ -142,8 +143,10 @@ func (w *worker) judgeFile(ctx context.Context, file *corpusFile, check corpusCh
 	case err != nil:
 		return err
 	case f != nil && !w.hasFound(f.Key):
-		// A replay does not skip values that an unmarshaler refuses, but a second search must (see refused.go). The
-		// file is a seed too, and then runs without those values.
+		// If a failure needs a value that the program's JSON unmarshaler refuses, no client can cause it, and the
+		// search starts again without such values (SkipsRefused, see refused.go). A replay does not skip them, so it
+		// would end that second search with the same failure. The file is a seed too, and then runs without those
+		// values.
 		if file.generated && w.SkipsRefused {
 			if clause, err := w.RefusedValueAtStart(f.Trace.Steps()); clause != nil || err != nil {
 				return err
@@ -185,6 +188,9 @@ func (w *worker) replayFile(ctx context.Context, f *corpusFile) (failure *runner
 // makes that problem a violation.
 func onTwins(problem sequence.Problem) corpusCheck {
 	return func(w *worker, ctx context.Context, f *corpusFile) (*runner.Counterexample, error) {
+		// The file's own FailOn is its line "option fail-on". Requires covers --fail-on and the defaults of a raft.FSM.
+		// FailsOn adds the Snapshot and Restore of an ordinary package, which are checked unasked. Trying all snapshots
+		// of a long file is slow, so only the workers that judge unit tests go by FailsOn.
 		asked := func(p *twin.Program) bool {
 			return f.saved.FailOn.Has(problem) || w.Requires(p.Name, problem) ||
 				(w.isNativeWorker() && w.FailsOn(p.Name, problem))
@@ -239,7 +245,8 @@ func (t *twinScheduler) replayFile(ctx context.Context, p *twin.Program, f *corp
 		defer func() { c.RecordedLogs = 0 }()
 	}
 
-	// A violation in a guessed getter ends no search. Judge returns it only once, so the loop gets past it.
+	// A guessed getter is a method that the build has made a query. It often shows mere statistics, so a violation in
+	// it ends no search. Judge returns that violation only once, so the loop gets past it.
 	failure, unjudged, err := c.Judge(t.w.sequenceOf(f).Steps, problem)
 	for failure != nil && !c.EndsSearch(failure) {
 		t.finders[failure] = c

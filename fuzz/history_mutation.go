@@ -13,6 +13,13 @@ import (
 // A bug often needs an ordinary sequence with one thing changed in its middle: a new price before a refund, or a second
 // claim before the first is approved. So a walk (see walk.go) mutates histories, which are lists of moves: successful
 // calls, waits and upgrades. It changes a history at a random move, and plays the remaining moves again.
+//
+// A history is a linked list, newest first, so a *history is both a list and its newest move. A []*history is a series
+// of single moves, oldest first. An event is a move that is no call, such as a wait or an upgrade.
+//
+// A historyReplay (history.go) plays old moves in a new state, where IDs may differ. Its counterparts map each old move
+// to the move that it has become, and relinked returns an old call with the IDs that those counterparts have now. Its
+// repairPercent is the chance that a call which now fails is mutated until it succeeds. Otherwise the call is dropped.
 
 // historyMutation changes a history. The walk is at the end of the moves before rest. The mutation plays its own moves,
 // and returns the moves that remain to be played.

@@ -9,7 +9,12 @@ import (
 )
 
 // explorer carries out the choices of Options.Orders: it delays threads and preempts goroutines, at system calls and at
-// line breakpoints.
+// line breakpoints. With that option the seed also chooses the order of goroutines, and each such departure from the
+// default schedule is a choice.
+//
+// Options.Choices limits their number. To show a user which goroutines the last choice concerns, the explorer sends
+// SIGQUIT, at which a Go program dumps all stacks, the running goroutine's first. With Options.Quit that is the delayed
+// goroutine, and with Options.Next the one that runs in its place. orders.seeking is set until a thread enters it.
 type explorer struct {
 	clock    *clock
 	progress *progress
@@ -58,7 +63,8 @@ const (
 )
 
 // hold delays a thread for a random virtual time below shortestHold << doublings, as the kernel of a busy machine
-// might. If the budget does not allow that, or the thread has a rank, it is delayed only while other threads can run.
+// might. If the budget does not allow that, or the thread has a rank, it is delayed only while other threads can run. A
+// rank is a goroutine's random priority: of the held threads, that with the lowest resumes first (ranks.go).
 func (ex *explorer) hold(t *thread, doublings int) {
 	ex.orders.countChoice(t, nil)
 
@@ -126,6 +132,7 @@ func (ex *explorer) hitLineBreakpoint(t *thread) bool {
 	defer func() { o.rand = stream }()
 	ex.tests.setCheaprand(t, o.rand.Uint64())
 
+	// s.left counts the hits until the breakpoint is removed, and is 0 until it is chosen here.
 	if s.left == 0 {
 		s.left = maxHits >> o.rand.IntN(5)
 		if o.breakpointPolicy.ranked {

@@ -37,7 +37,7 @@ func (c *Checker) subjectOf(d *difference) string {
 		return c.Name + ".Restore"
 	case d.warning != 0:
 		return c.Name
-	case d.at < 0:
+	case d.at < 0: // the twins differ before the first call
 		return c.Name + "." + c.constructorName()
 	}
 	return c.Name + "." + c.goName(d.run.calls[d.at].export)
@@ -53,7 +53,8 @@ func dependence(d *difference, place string) string {
 
 const wouldDiverge = ", so replicas behind another Raft would diverge"
 
-// reason continues the sentence that subjectOf begins.
+// reason continues the sentence that subjectOf begins. Its cases are the warnings, then the violation of a twin, and
+// then the violations of Snapshot and Restore.
 func (c *Checker) reason(d *difference, place string) string {
 	into := "a new instance"
 	if d.trial.lag > 0 {
@@ -71,19 +72,19 @@ func (c *Checker) reason(d *difference, place string) string {
 		return fmt.Sprintf("leaves %s different in %s; no reply showed that", topField(d.fields[0].Field), into)
 	case d.key.Problem == sequence.ProblemNondeterminism:
 		return dependence(d, place) + wouldDiverge
-	case d.trial.overlap > 0:
+	case d.trial.overlap > 0: // calls ran between Snapshot and Persist
 		return overlapReason(d)
-	case d.failure == snapshotMutated:
+	case d.failure == snapshotMutated: // taking the snapshot has changed the fields in d.lost
 		return "changes " + joinNames(d.lost) + ", so replicas that take snapshots at different times would diverge"
-	case d.laterChanges != nil:
+	case d.laterChanges != nil: // the fields in d.lost differ only after calls that followed Restore
 		return fmt.Sprintf("of a snapshot into %s changes what a later Apply stores in %s", into, joinNames(d.lost))
-	case d.lost != nil:
+	case d.lost != nil: // the fields in d.lost differ directly after Restore
 		return fmt.Sprintf("of a snapshot into %s leaves %s different from the original", into, joinNames(d.lost))
-	case d.failure == "Snapshot":
+	case d.failure == "Snapshot": // that call has failed, and d.reply is its result
 		return "fails: " + failureText(d.reply)
 	case d.failure == "Restore":
 		return "fails on its own snapshot in " + into + ": " + failureText(d.reply)
-	case d.failure != "":
+	case d.failure != "": // a sentence about a property that is false only after Restore
 		return "breaks a property in " + into + ": " + d.failure
 	}
 	return fmt.Sprintf("of a snapshot into %s changes the reply of %s", into, c.goName(d.run.calls[d.at].export)) +
@@ -92,8 +93,9 @@ func (c *Checker) reason(d *difference, place string) string {
 
 func failureText(r *fsm.Result) string { return strings.TrimPrefix(r.Text, "canister trapped: ") }
 
-// describe returns d as a confirmed failure, with the line to blame, its story and its native test. The outcomes of
-// d.run must not have been released yet (see machine.mark).
+// describe returns d as a confirmed failure, with the line to blame, its story, and the scenario for a generated Go
+// test that repeats it. It runs calls again from the saved states of d.run, so the caller must not yet have released
+// those states, which lets their pages be freed (see machine.mark).
 func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 	var culprit hooks.Read
 	if d.key.Problem == sequence.ProblemNondeterminism {
@@ -124,10 +126,14 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 		return nil, err
 	}
 
+	// Name the other fields that differ too, unless d is only latent: in memory, and shown by no reply or snapshot.
 	if c.isFSM && d.latent == nil {
 		s.Notes = append(s.Notes, d.otherFieldsNote()...)
 	}
 	s.Notes = append(s.Notes, c.getterAdvice(d)...)
+
+	// Two warnings may be the test's own fault, and need advice on that: a panic on a nil field that the user's server
+	// would have set (unsetWarning), and a type mismatch in a generated payload (payloadWarning).
 	if d.warning == unsetWarning {
 		s.Notes = append(s.Notes, metadata.UnsetAdvice(d.unsetField))
 	}
@@ -195,7 +201,8 @@ func fieldLines(changes []gostate.Change, format string) (lines []string) {
 }
 
 // replyLines returns the lines for the differing replies of d. shown is the original's reply as the story has it. If
-// both replies read alike there, the lines have the omitted fields, or else excerpts of the whole replies.
+// both replies read alike there, the lines have d.omitted: the differences in parts that a message leaves out, such as
+// unexported fields. Without those, they have excerpts of the whole replies.
 func (c *Checker) replyLines(d *difference, shown, format string) []string {
 	other := c.resultText(d.run.calls[d.at], d.reply)
 	if other == shown && len(d.omitted) > 0 {
@@ -278,6 +285,8 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 		restore.Text = "Restore(…) into an instance that has applied " + stepsText(d.trial.lag)
 	}
 	if d.keptByLagging {
+		// Two instances have restored the same snapshot, and the lagging one has kept some of its earlier state. So it
+		// is compared with the new instance, not with the original.
 		restore.Changes = fieldLines(d.fields, "%s after Restore into a new instance, %s in this one")
 	}
 
@@ -305,7 +314,7 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 		return nil
 	case d.failure == "Restore":
 		restore.Result = "error: " + display.Shortened(failureText(d.reply))
-	case d.reply != nil:
+	case d.reply != nil: // a later reply differs, perhaps through a field that is declared local
 		last.Changes = c.replyLines(d, last.Result, restoredFormat)
 		local, err := c.lostLocalFields(d)
 		if err != nil {
@@ -322,7 +331,7 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 		if err := c.explainLaterFields(s, d, &restore); err != nil {
 			return err
 		}
-	case d.inVariable:
+	case d.inVariable: // a package variable that counts as state differs
 		s.Notes = append(s.Notes, discardAdvice+" "+c.variableAdvice(d))
 	case d.lost != nil && d.trial.lag > 0:
 		s.Notes = append(s.Notes, discardAdvice)

@@ -43,7 +43,8 @@ func (l *linker) link(ctx context.Context, files overlay, scratch string) ([]byt
 		return nil, err
 	}
 
-	// Under -mod=mod, a generated import would remove an "// indirect", and fail if a patch has overlaid go.mod.
+	// Under -mod=mod, go build edits go.mod: it removes the "// indirect" of a module that the generated code imports.
+	// That edit fails if a patch has put go.mod into the overlay, so -mod=readonly prevents it.
 	args := linkFlags(l.settings)
 	if l.settings.updatesGoMod {
 		args = append(args, "-mod=readonly")

@@ -8,8 +8,9 @@ import (
 )
 
 // In the search of an upgrade, walks prefer the changed blocks: the blocks of code that differ between the two
-// versions. Merely running such a block seldom shows the change. So the old version's walks get a preview: both
-// versions apply the walk's log and compare their states, and a log with a new difference is proposed to the checks.
+// versions. Merely running such a block seldom shows the change. So a walk gets a preview: both versions apply its log
+// and compare their states, and a log with a new difference is proposed to the checks. Only the old version's walks get
+// one, since they make the logs that a cluster has before its upgrade.
 
 // maxPreviewCaptures limits the states that a preview compares before the final state.
 const maxPreviewCaptures = 8
@@ -66,6 +67,9 @@ func (w *walk) preview(random *rand.Rand) {
 	// Each version creates a machine, replays the log, and reads its state at each capture.
 	const versions = 2
 	w.work += versions * (machineWork + len(w.applied)/replaysPerWork + 2*len(captures))
+
+	// Preview returns false if either version has crashed, hung or run out of memory. This job then makes no more
+	// previews, since each further hang would cost seconds.
 	if !w.Preview(TimedLog{Entries: w.applied, Clock: w.Clock}, captures) {
 		w.Preview = nil
 	}
@@ -80,8 +84,9 @@ func (f *Frontier) CountDifference(key string) (n int) {
 	return n
 }
 
-// AddDifference queues a log that ends with a new difference between the versions. It becomes the first suspect, since
-// a difference matters more than a read of the clock.
+// AddDifference queues a log that ends with a new difference between the versions. The queue, f.suspects, has the logs
+// with a sign of a possible violation, which wait for the checks. This log goes first, since a difference is a stronger
+// sign than the others, such as an entry that reads the clock.
 func (f *Frontier) AddDifference(log TimedLog) {
 	f.update(func() { f.suspects = slices.Insert(f.suspects, 0, log) })
 }

@@ -38,6 +38,8 @@ func (c *comparison) collect() []*finding {
 	case other == nil && base.failure != nil:
 		c.addFailure(base.failure, nil)
 	case other == nil, !base.isComplete(): // there is nothing to compare
+	// The other run hangs on a channel after snapshots that failed or were not written. If a control run hangs too, the
+	// channel may only lack its reader, the user's server, and the log cannot be judged.
 	case other.failure.WaitsOnChannel() && other.dropsSnapshots() && c.waitsForServer():
 		c.abandon(&abandonment{reason: noResponseText(other.failure)})
 	// If the last snapshot fails in both runs, this check is not the cause, and the rest can still be compared.
@@ -121,7 +123,8 @@ func (c *comparison) classify(subject policy.Subject, facts policy.Facts, costly
 // ceiling returns the worst severity that a finding of this check can have.
 func (c *comparison) ceiling() policy.Severity {
 	return c.classify(policy.Ceiling, policy.Facts{}, evidence{
-		// For a check with a fault, blameFault establishes this fact.
+		// A start is doubtful if the finding needs one value of NoSnapshotRestoreOnStart, and the source does not show
+		// that the server uses that value. For a check with a fault, blameFault establishes this fact.
 		policy.DoubtfulStart: func() bool { return c.check.Plan == nil && c.hasDoubtfulStart() },
 	})
 }
@@ -154,11 +157,14 @@ func (c *comparison) addFailure(failed *session.Failure, failedRestore *runResul
 		policy.OnlyOtherSeedFails: func() bool {
 			return failedRestore != nil && c.restoreAndSaveOnce(c.base.Final).isComplete()
 		},
+		// A panic at a change of members also happens without the names that the judge has made up.
 		policy.AnyMembers: func() bool { return c.panicsWithoutMembers(f) },
 		policy.GuessedPayload: func() bool {
 			f.isDueToGuess = c.mayBeDueToGuess(f)
 			return f.isDueToGuess
 		},
+		// The entry would have succeeded earlier in the log. A server's validation could have passed it then, before
+		// other entries got ahead of it.
 		policy.Overtaken: func() bool {
 			f.succeedsAfter, f.isOvertaken = c.earlierSuccess(f)
 			return f.isOvertaken
@@ -198,6 +204,8 @@ func (c *comparison) add(subject policy.Subject, at comparedPart, area string, d
 		policy.HeldBySnapshots: func() bool { return c.isHeldBySnapshots(d) },
 	})
 
+	// A directive may accept a difference in a database under an alias, such as the path of the database's internals
+	// that hold the same data.
 	if f.severity == policy.None || c.ledger.accepts(f) || c.ledger.acceptsAlias(f, d) {
 		return f
 	}
@@ -260,6 +268,7 @@ func (c *comparison) compareMemory(at comparedPart, a, b *image.Image) {
 		return
 	}
 	for _, d := range image.Distinct(a, b) {
+		// A leveldb.Batch from before a Restore keeps its old writes, which then only seem to be pending.
 		if d.InLevelDB && c.mayHaveStaleBatch() {
 			continue
 		}

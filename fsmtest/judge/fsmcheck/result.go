@@ -20,7 +20,8 @@ type Result struct {
 	Undecided []string
 	// Caveats has such clauses about what was skipped or guessed.
 	Caveats []string
-	// MinorCaveats has the caveats that a module's verdict has too, or that only concern speed.
+	// MinorCaveats has those of Caveats that are left out when this result joins the verdict on a module: that verdict
+	// says the same, or they only concern speed.
 	MinorCaveats []string
 	// RaceCaveats has the caveats about the race detector.
 	RaceCaveats []string
@@ -108,7 +109,8 @@ type Violation struct {
 	// Field is set for a field difference, which only memory has shown. Such violations follow the others.
 	Field *Field
 
-	// causes has the cause and the alias of each mismatch that an upgrade's report shows.
+	// causes is set only in an upgrade. It has the names of the defects behind the reported mismatches (mismatch.cause
+	// and mismatch.alias), by which a later mismatch is recognized as the same defect.
 	causes []string
 }
 

@@ -45,8 +45,9 @@ func (s *shrinker) simplifyValues() {
 	}
 }
 
-// restoreOmitted tries to give the argument of step i the fields that it omits. Only a complete argument has a text
-// form, and a nil that remains afterwards is part of the cause.
+// restoreOmitted tries to give the argument of step i the fields that it omits. The generator sometimes leaves out
+// empty lists, which the program then gets as nil. Such an argument can be saved only in hexadecimal, so the complete
+// one reads better. If the failure needs the nil, the argument stays as it is.
 func (s *shrinker) restoreOmitted(i int) {
 	call := &s.steps[i]
 	a := s.target.App(call.Canister)

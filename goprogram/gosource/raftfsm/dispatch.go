@@ -42,8 +42,8 @@ func (s *Source) Branches(apply *types.Func) []Branch {
 }
 
 // LargestDispatch is like Branches, but returns the largest dispatch alone, without other switches. That may also be a
-// call through an interface to one of several stores. Kinds are a guess, so a search that has succeeded in enough of
-// these branches passes too.
+// call through an interface to one of several stores. It is a second guess at the kinds of command: a search is
+// undecided if too few kinds have succeeded, and passes if either guess has enough successes.
 func (s *Source) LargestDispatch(apply *types.Func) []Branch {
 	return s.newDispatchFinder().largestIn(apply)
 }

@@ -21,8 +21,8 @@ func isDatabase(fn *types.Func) bool {
 	return fn.Pkg() != nil && library.OfMain(fn.Pkg().Path()).Is(library.Database, library.Mapper)
 }
 
-// usesFiles returns a predicate for the functions that use files directly, and not through a database, with at least
-// the given answer.
+// usesFiles returns a predicate for the library functions that use files directly, and not through a database. least
+// says how sure that must be. For example, os.File.Write is only effects.Likely, since it may write to standard output.
 func (s *Source) usesFiles(least effects.Certainty) func(*types.Func) bool {
 	return func(fn *types.Func) bool { return !isDatabase(fn) && s.OfLibrary(effects.Files, fn) >= least }
 }

@@ -11,10 +11,15 @@ import (
 )
 
 // PersistLocks reports whether the Persist of the machine's snapshot may synchronize with Apply. A snapshot that
-// contains later entries is then a warning, not a violation. The answer is conservative: a function value, or a
+// contains later entries is then a warning, not a violation, provided that applying those entries again does no harm.
+// Without a lock, Persist's reads of their writes are a data race. The answer is conservative: a function value, or a
 // library's container, may take a lock.
 func (m *Machine) PersistLocks() bool {
 	s, persist := m.source, gotypes.Method(resultOf(m.Snapshot), "Persist")
+
+	// code is all that Persist may call, and only its locks count. creation is the code that can have created the
+	// values which Persist uses: the constructor, Apply, which stores values, and Snapshot, which builds Persist's
+	// receiver. It only supplies the targets of indirect calls, such as the types that an interface may hold.
 	creation := s.Reach(m.Constructor, m.Apply, m.Snapshot)
 	code := s.reachWith(creation, persist)
 	if len(code) == 0 { // Persist belongs to a library

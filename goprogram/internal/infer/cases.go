@@ -12,9 +12,14 @@ import (
 // A decoded command may contain an interface: a protobuf oneof, or an interface in gob. Its cases are the concrete
 // types that it may hold. A form has all fields of each case, whether or not the program reads them. A walk still
 // follows the cases through assertions and method calls, since they may hold further encodings.
+//
+// To split is to walk the method once for each constant that selects a kind of command, such as Op == "put" (split.go).
+// A value escapes if code that the walk does not follow may read all of it. markEscaped records that for one path of
+// the input. escape does so for every input within any value, such as a struct that the program has built.
 
 // caseOf returns the path of the value of the type t in the interface at p. Like the element of a list, that value is
-// split into kinds of command on its own.
+// split into kinds of command on its own. So it becomes the kindScope of the paths below it: a constant there selects a
+// kind of this value, and not of the whole command.
 func (p *inputPath) caseOf(t types.Type) *inputPath {
 	t = pointee(t)
 	c := p.child("("+t.String()+")", t)
@@ -68,6 +73,7 @@ func (w *walk) asserted(v value, t types.Type) value {
 		return input{at: w.view(at, t)}
 	}
 
+	// Any other assertion counts as reading the whole interface. The walk follows the value only if it has cases.
 	w.markEscaped(at)
 	switch {
 	case !at.hasCases():

@@ -11,6 +11,9 @@ import (
 // In two states of one program at different times, most values have the same bytes, and so has all memory that they
 // reach. Checking that is much cheaper than building their views. Compare therefore skips such identical values, unless
 // skipping could change its result.
+//
+// It could through pairings. A pairing records that two ranges of memory, one in each state, lie at the same path. From
+// them, sharing.go finds an object that two paths share in only one of the states. Skipped values get no pairings.
 
 // shortcut is the part of a comparison that skips identical values.
 type shortcut struct {
@@ -64,6 +67,9 @@ func (c *comparison) lacksPairings() bool {
 			spans = append(spans, span{start: uint64(start), end: uint64(start) + uint64(size)})
 		}
 	}
+
+	// c.found counts the changed values. Compare checks sharing only if there are none, since any change could appear
+	// again as a change in sharing. So only then do the moved objects matter.
 	for _, p := range c.pairings {
 		if c.found == 0 && p.at[0] != p.at[1] {
 			add(p.at, p.size)
@@ -160,6 +166,7 @@ func (s *shortcut) sameTargets(t *goType, x, y uint64) bool {
 	case !t.pointers:
 		return true
 	case t.kind == reflect.Array:
+		// Word 2 of an array's type descriptor is its length.
 		return s.sameItemTargets(s.a.types.elem(t), x, y, s.a.types.kindWord(t, 2))
 	case t.kind == reflect.Struct:
 		for _, f := range s.a.types.pointerFields(t) {
@@ -216,6 +223,8 @@ func (s *shortcut) sameSmallMaps(t *goType, header uint64) bool {
 	if !isSmall || s.isUnskippable(header, 1) || !s.sameBytes(header, header, mapDirectoryLength+wordSize) {
 		return false
 	}
+
+	// A small map points directly to its group of slots. Word 2 of a map's type descriptor is the type of a group.
 	group := s.a.mem.word(header + mapDirectory)
 	return group == 0 || s.sameObjects(s.a.types.typeAt(s.a.types.kindWord(t, 2)), group, 1)
 }

@@ -8,8 +8,9 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/metadata"
 )
 
-// twinViewer returns views for a comparison of twins. They omit the fields that may differ between correct replicas.
-// In the second pass they also omit layout (layout.go), so that a heap, a tree or a skip list reads as its elements.
+// twinViewer returns views for a comparison of twins. They omit the fields that may differ between correct replicas. If
+// the first pass finds any change, a second pass (rules.elementsOnly) shows whether data differs, or only layout. There
+// the views also omit layout (layout.go), so that a heap, a tree or a skip list reads as its elements.
 type twinViewer struct {
 	mem        *reader
 	types      *typeReader
@@ -68,8 +69,10 @@ func (tv *twinViewer) containerView(v value) (w view, ok bool) {
 	return view{}, false
 }
 
-// removeLayout removes the fields that are layout from w, the view of the struct v. A skip list's tower becomes its
-// lowest link. A number that may be layout stays, with its formulas in w.derived, since the decision needs both twins.
+// removeLayout removes the fields that are layout from w, the view of the struct v. A skip list's tower, which has a
+// node's link for each level, becomes its lowest link. A number such as a node's height may be layout or data. It
+// stays, and w.derived lists the formulas that compute its value from the container, such as 1 + the height of the
+// taller child. The comparison skips the number if one formula fits in both twins.
 func (tv *twinViewer) removeLayout(v value, w *view) {
 	shape := tv.shapes.shapeOf(v.t)
 	if shape.bTree != nil {
@@ -84,8 +87,11 @@ func (tv *twinViewer) removeLayout(v value, w *view) {
 
 		switch {
 		case role == layoutRole, isIndex && !shape.own, role == bucketRole && tv.rules.Rehashed:
+			// These are surely layout, and are dropped: a library's bookkeeping, the heap index in a library's struct,
+			// and the buckets of hash tables with different seeds.
 		case isCandidate && tv.views.matching: // dropped too, since corresponding elements must have equal texts
 		case isCandidate:
+			// A heap index, a level or a balance stays, since the decision needs both twins.
 			if w.derived == nil {
 				w.derived = map[string]formulas{}
 			}

@@ -23,9 +23,11 @@ type place struct {
 	sources []*source
 	// isIssued is set if the tests take the place's values from replies, as for an ID or a revision.
 	isIssued bool
-	// keptRate is the success rate of mutations that left a known value here.
+	// keptRate is the success rate of the mutated calls that had a known value here: the test's own, or an earlier
+	// call's.
 	keptRate successRate
-	// changedRate is the success rate of mutations that put a neighbor here.
+	// changedRate is the success rate of the mutated calls that had a slightly changed value here (see neighbor). If it
+	// is well above keptRate, the place needs new values, as a unique name does.
 	changedRate successRate
 
 	// observed has the place's observations in the current sequence, oldest first.
@@ -70,8 +72,8 @@ type source struct {
 	from *place
 	// usesExamples is set if the value is one of from.examples, and not one of from.observed.
 	usesExamples bool
-	// linkShare is the fraction of the taking place's values in the tests that an earlier call had at from. It is 0 for
-	// a source that the search has guessed.
+	// linkShare says how often the tests use this source, from 0 to 1. It is 0.9 if nine in ten IDs that they pass to
+	// Delete were in an earlier result of Create. It is 0 for a source that the search has guessed.
 	linkShare float64
 }
 
