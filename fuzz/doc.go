@@ -26,7 +26,7 @@
 //
 //	walker.walk ─▶ advance ─▶ attempt ─▶ tryUntilSuccess ─▶ try ─▶ accept ─▶ succeeded
 //	  Start        Move       Blocked    Refused            Tried  Accepted  Recorded
-//	  Shorten, Resume, Resumed                                     FollowUp
+//	  Shorten, Resume                                              FollowUp
 //
 // After each sequence, a Go program gets bursts: many random updates in one transaction (burst.go, burst_share.go).
 //

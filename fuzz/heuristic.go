@@ -29,8 +29,6 @@ const (
 	stageShorten
 	// stageResume goes to a milestone. If no heuristic is done, its saved state is restored. Field: from.
 	stageResume
-	// stageResumed follows stageResume. Field: from.
-	stageResumed
 	// stageMove makes one move of a walk. If no heuristic is done, the move is an attempt to call a method.
 	stageMove
 	// stageTried follows each try of a call, before a failed call is undone. Field: last.
@@ -80,8 +78,6 @@ func newHeuristics() []stagedHeuristic {
 		{stageStart, startInCorpus{}},
 		{stageShorten, &shortener{}},
 		{stageResume, historyMutator{}},
-		{stageResumed, &chainSearch{}},
-		{stageResumed, retryError{}},
 		{stageMove, waitMove{}},
 		{stageMove, upgradeMove{}},
 		{stageMove, restMove{}},

@@ -19,8 +19,7 @@ func (limitPusher) apply(w *walker, sc *stageContext) (_ bool, err error) {
 	switch {
 	case w.profile.limitPercent == 100:
 		sc.last, err = pushToLimit(w, sc.last, true)
-	case isSetup && w.profile.forcesSetup && g.WithProbability(80),
-		g.WithProbability(w.profile.limitPercent),
+	case g.WithProbability(w.profile.limitPercent),
 		(isSetup || sc.last.outcome.hits < 4*rareHits) && g.WithProbability(45):
 		sc.last, err = pushToLimit(w, sc.last, false)
 	}
@@ -49,7 +48,7 @@ func pushToLimit(w *walker, t tryResult, greedy bool) (tryResult, error) {
 	if n.Sign() < 0 {
 		return t, nil
 	}
-	if greedy || g.WithProbability(50) || !w.profile.forcesSetup && g.WithProbability(30) {
+	if greedy || g.WithProbability(50) || g.WithProbability(30) {
 		direction = 1
 	}
 

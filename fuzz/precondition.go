@@ -26,7 +26,7 @@ func (r *preconditionSolver) apply(w *walker, sc *stageContext) (_ bool, err err
 	// Only a setup move that brings no progress counts against left. An error that setup moves seldom fix gets few.
 	for n, left := 0, sc.request.setupDepth; err == nil && sc.last.failed && left > 0 && n < maxSetupMoves; n++ {
 		before := sc.last
-		if !w.profile.forcesSetup && w.generator.Float64() > 0.05+3*r.learned.of(before.outcome).total.estimate() {
+		if w.generator.Float64() > 0.05+3*r.learned.of(before.outcome).total.estimate() {
 			break
 		}
 		sc.last, err = r.trySetup(w, before, sc.request)
@@ -71,9 +71,7 @@ func (r *preconditionSolver) trySetup(w *walker, t tryResult, of attemptRequest)
 	closer := sameError && t.closeness > 0 && next.closeness > 1.02*t.closeness
 	helped := !next.failed || next.outcome.fuel > t.outcome.fuel || closer
 	if applied || isWait || g.WithProbability(30) {
-		// A method that has moved the comparison the wrong way may move it the right way with another argument.
-		moved := sameError && next.closeness < 0.98*t.closeness
-		learned.record(g.valueGenerator, option, nil, helped || moved && w.profile.forcesSetup)
+		learned.record(g.valueGenerator, option, nil, helped)
 	}
 	if helped {
 		return next, nil

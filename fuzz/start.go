@@ -80,27 +80,6 @@ func (startAtMilestone) apply(w *walker, sc *stageContext) (bool, error) {
 	if err == nil && !resumed {
 		err = w.returnTo(m.state, m.history)
 	}
-	if err == nil {
-		_, err = w.runHeuristics(stageResumed, sc)
-	}
-	return true, err
-}
-
-// retryError follows the start at the milestone of an error, and tries to get its failed call past that error.
-type retryError struct{}
-
-func (retryError) apply(w *walker, sc *stageContext) (bool, error) {
-	m := sc.from
-	if !m.failed || m.call == nil || w.Paused(m.call.target.Center) {
-		return false, nil
-	}
-	if m.picks%25 == 0 {
-		m.bestCloseness = 0 // the state that came closest may be a dead end, so let another replace it
-	}
-
-	w.profile.forcesSetup = m.method.successes == 0
-	defer func() { w.profile.forcesSetup = false }()
-	_, err := w.attempt(attemptRequest{method: m.call.target, first: m.call, setupDepth: 2})
 	return true, err
 }
 

@@ -32,8 +32,6 @@ type walkProfile struct {
 	examplePercent int
 	// allowsSetupWaits allows waits that make a failed call succeed.
 	allowsSetupWaits bool
-	// forcesSetup is set while setup moves are tried however seldom they have helped (see retryError).
-	forcesSetup bool
 }
 
 // newWalkProfile makes the random choices for the next walk.
