@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/node"
 )

@@ -141,7 +141,7 @@ func (s *supervised) startLocked() error {
 		return nil
 	}
 	s.held = false
-	if err := s.live.cluster.Release(s.member.number-1); err != nil {
+	if err := s.live.cluster.Release(s.member.number - 1); err != nil {
 		return fmt.Errorf("restart %v: %w", s.member, err)
 	}
 	if s.member.paused > 0 { // a pause outlasts the fault that kept the replica down
