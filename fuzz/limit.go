@@ -48,6 +48,8 @@ func pushToLimit(w *walker, t tryResult, greedy bool) (tryResult, error) {
 	if n.Sign() < 0 {
 		return t, nil
 	}
+
+	// The limit is an upper one in 65% of the other cases. Merging the two draws would change what a seed finds.
 	if greedy || g.WithProbability(50) || g.WithProbability(30) {
 		direction = 1
 	}

@@ -138,8 +138,8 @@ func (d *sysmonDriver) endTimeSlice(t *thread) {
 }
 
 // handOffP lets Go's sysmon thread run, so that it takes the P, the right to run Go code, from t and gives it to
-// another thread. t is blocked in a system call. Sysmon takes a P only after it has seen the same call in more than one
-// iteration, so it runs three, each a time slice later. The clock is then set back, so other threads see no delay.
+// another thread. t is blocked in a system call. Sysmon needs one iteration to see the call, and takes the P in the
+// next, a time slice later. The third is a margin. The clock is then set back, so other threads see no delay.
 func (d *sysmonDriver) handOffP(t *thread) { d.run(t.proc, 3, timeSlice, true) }
 
 // handOffIfGoroutine is like handOffP, for a thread that waits in a system call that the scheduler emulates. It does

@@ -22,7 +22,7 @@ import (
 // and a writer, which is Apply or Restore. A pass runs a log once with one pairing.
 
 const (
-	// minRaced is the total up to which logs that add no coverage are raced too.
+	// minRaced is the total up to which logs that add no coverage are raced too. One of them is raced even beyond it.
 	minRaced = 6
 	// maxRaced limits the logs that are raced because they add coverage.
 	maxRaced = 32
