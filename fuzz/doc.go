@@ -34,7 +34,7 @@
 // (clientjson_prefer.go). A violation with a value that an unmarshaler refuses starts a second search (refused.go).
 //
 // The workers pause for the turns of the native phase, which learns from a Go package's unit tests (native.go). It has
-// workers of its own, which run only what package proposal gives them (native_judge.go).
+// workers of its own, which run only what package proposal gives them (native_worker.go).
 //
 // A raft.FSM has recorded logs instead (recorded.go), which the strategy mixer combines (mix.go). The logs of its
 // search are exported for package fsmcheck (export.go).

@@ -48,7 +48,7 @@
 //  1. Write a method of Checker, like Nondeterminism, and start it in the fuzzer's newTwins.
 //  2. Give it a case in reproduce for shrinking, in firstViolation for replays, and in Totals.Amend for the verdict.
 //     Its words are in describe.go, and its Go test in scenario.go.
-//  3. Add it beside ProblemSnapshots to the lists in replayAll, in the fuzzer's corpus_judge.go and native_judge.go,
+//  3. Add it beside ProblemSnapshots to the lists in replayAll, in the fuzzer's corpus_judge.go and native_worker.go,
 //     and in the command's chaos_twins.go. No test notices a gap there.
 //
 // # Goroutines
