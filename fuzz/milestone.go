@@ -41,7 +41,9 @@ type milestone struct {
 	fuel uint64
 	// passRate counts the mutations of calls with this error, and how many of them got past it.
 	passRate rate
-	// bestCloseness is the greatest closeness so far (see branchDistance), for an error or a milestone of kindDistance.
+	// bestCloseness is the greatest closeness so far, for an error or a milestone of kindDistance. The closeness of two
+	// compared amounts is the smaller divided by the greater, from 0 to 1 (see branchDistance). Near 1, a small change
+	// may flip the comparison.
 	bestCloseness float64
 }
 
@@ -286,7 +288,8 @@ func (all *milestones) scoreOf(m *milestone) float64 {
 	var centers []int
 	sum, least := 1.0, 6.0
 
-	// An unshortened history may have needless moves, so only its three newest methods count.
+	// An unshortened history may have needless moves, so only its three newest methods count. A move that is not a
+	// successful call, such as a wait or an upgrade, has the placeholder w.eventMethod, which does not limit a pair.
 	for h := m.history; h != nil && (m.shortened || len(centers) < 3); h = h.older {
 		center := h.call.target.Center
 		depth := float64(max(min(w.methods[center].depth, 6), 1))
@@ -301,6 +304,10 @@ func (all *milestones) scoreOf(m *milestone) float64 {
 	if m.kind == kindDistance {
 		sum = (sum + 10) * (m.bestCloseness + 0.1)
 	}
+
+	// repeats counts the moves whose method the history has more than once, apart from the first of each. The shortener
+	// has removed the needless moves, so a path that still has a few repeats needs them, as in two deposits before a
+	// withdrawal. Such a state is hard to reach by chance, and gets a bonus. Otherwise, many repeats lower the score.
 	if repeats := float64(m.history.len() - len(centers)); m.shortened && m.kind == kindPath && repeats <= 3 {
 		sum += 2 * repeats
 	} else if m.shortened {

@@ -12,14 +12,18 @@ import (
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 )
 
-// nativeWorker is one parallel job of the native phase (see native.go). It runs native searches, which remix the calls
-// of a Go package's unit tests. It then judges their proposals in the module: the tests themselves, remixed sequences
-// (samples), and sequences that have failed natively.
+// nativeWorker is one parallel worker of the native phase (see native.go). It runs native searches, which remix the
+// calls of a Go package's unit tests. It then judges their proposals in the module: the tests themselves, remixed
+// sequences (samples), and sequences that have failed natively.
+//
+// A job here is a proposal.Job: one worker's native search of one package. Options.Jobs, in contrast, is the number of
+// workers.
 type nativeWorker struct {
 	*worker
 	// jobs has the native search of each package.
 	jobs []*proposal.Job
-	// prepared is set once the worker has run the opening sequence and the workload.
+	// prepared is set once the worker has run the workload and the opening sequence, which checks the initial state and
+	// upgrades each canister once (runOpening).
 	prepared bool
 	// verbatim counts the calls that are unchanged from a test. Their success says nothing about the reach of the
 	// search.
@@ -67,7 +71,7 @@ const (
 )
 
 func (s *search) newNativeWorker(index int, sources []*proposal.Source) (*nativeWorker, error) {
-	jobs := s.options.Jobs
+	jobs := s.options.Jobs              // the number of workers
 	w, err := s.newWorker(jobs + index) // the number selects its random numbers
 	if err != nil {
 		return nil, err
@@ -83,6 +87,8 @@ func (s *search) newNativeWorker(index int, sources []*proposal.Source) (*native
 	for _, source := range sources {
 		job := source.NewJob(index, jobs, w.Explorer.Time())
 		if s.skipsRefused() {
+			// The module now skips the values that an unmarshaler refuses (refused.go), so failures with such values
+			// would not replay. KeepEnums limits each enum that has an unmarshaler to its constants.
 			job.KeepEnums()
 		}
 		nw.jobs = append(nw.jobs, job)
@@ -127,6 +133,8 @@ func (nw *nativeWorker) takeTurn(ctx context.Context, length time.Duration) (err
 			err = nw.replayProposals(ctx, job, time.Now().Add(max(time.Until(end), minReplayTime)))
 		}
 		if err == nil {
+			// A nil dereference only warns if the sequence has a generated nil pointer. Such sequences run again
+			// without those pointers, to find the program's own nil bugs (nilarguments.go).
 			nw.deadline = time.Now().Add(overtime)
 			err = nw.repeatWithoutNil()
 		}
@@ -152,6 +160,9 @@ func (nw *nativeWorker) searchNatively(ctx context.Context, job *proposal.Job, u
 
 // confirm replays a native failure in the module, with the real fuel limits. If the module does not fail, it keeps a
 // warning.
+//
+// The replay has steps that the native search lacks. play appends the action sequence.Rest, which lets pending calls
+// and timers finish. If the program starts at an older release, toLastRelease adds an upgrade before the first call.
 func (nw *nativeWorker) confirm(job *proposal.Job, f wire.Failure) error {
 	nw.Bounded = false
 	nw.replaying = &f
@@ -181,7 +192,7 @@ func (nw *nativeWorker) confirm(job *proposal.Job, f wire.Failure) error {
 		}
 	}
 
-	// No sequence has failed in the module. The warning shows the shortest, without the rest that play has added.
+	// No sequence has failed in the module. The warning shows the shortest, without the Rest step that play has added.
 	job.Settle(f, false)
 	if shortest != nil && shortest.Action == sequence.Rest {
 		shortest = shortest.Before

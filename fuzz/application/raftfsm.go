@@ -36,6 +36,8 @@ func (a *App) dropBrokenGetters() error {
 		a.warnOfDoubtfulGetters()
 	}
 
+	// Both fields stand for the state of Spec.Data: a.state for workloads, and a.Stored for a runner (RunnerConfig). If
+	// the caller has read the state itself (OpenState), only a.state is set, and no runner can start in that state.
 	canStart := a.state == nil || a.Stored != nil
 	if !generates || !canStart || !slices.ContainsFunc(a.Modules, hasGetters) {
 		return nil
@@ -61,19 +63,20 @@ func (a *App) dropBrokenGetters() error {
 	}
 	a.SaveCompiled()
 
+	// Despite its name, the SnapshotPair of a raft.FSM lists methods that generated calls leave out.
 	for i := range a.Modules {
 		m := &a.Modules[i]
 		if app := target.App(m.Name); len(app.BrokenGetters) > 0 {
 			a.Warn(app.BrokenGettersNote())
-			m.SnapshotPair = slices.Concat(m.SnapshotPair, app.BrokenGetters) // the methods that are not generated
+			m.SnapshotPair = slices.Concat(m.SnapshotPair, app.BrokenGetters)
 		}
 	}
 	return nil
 }
 
-// SelectFSM is for a command that is to judge snapshots. If no ordinary program among the modules has its own, but the
-// package of one also has a raft.FSM, it sets s.PreferFSM. It leaves errors to the build. slow is as App.Slow: the
-// analysis of a package compiles it.
+// SelectFSM is for a command that is to judge snapshots. If no ordinary program among the modules has its own Snapshot
+// and Restore methods, but the package of one also has a raft.FSM, it sets s.PreferFSM. It leaves errors to the build.
+// slow is as App.Slow: the analysis of a package compiles it.
 func (s *Spec) SelectFSM(ctx context.Context, slow func(step string) (done func())) {
 	var ordinary []string
 	hasPair := false
@@ -104,7 +107,8 @@ func (s *Spec) SelectFSM(ctx context.Context, slow func(step string) (done func(
 	})
 }
 
-// moduleFlags returns runner.Canister.ModuleFlags for the named module.
+// moduleFlags returns the text after --module with which a command line selects the same program as the named module,
+// or "" unless that is a Go package. A verdict's advice prints such a command (runner.Canister.ModuleFlags).
 func (s *Spec) moduleFlags(name string) string {
 	for _, text := range s.Modules {
 		if own, path := SplitModule(text); own != name || !gobuild.IsPackage(path) {

@@ -15,6 +15,13 @@ import (
 
 // This file turns the counts of a search or a replay into its verdict. A confirmed failure is a violation. Otherwise
 // the result is undecided if too little was judged, and else it holds, with a caveat for each gap.
+//
+// These counters of a method (Counts, NamedCounts) decide whether it was tested:
+//
+//	Succeeded      users' calls that were not rejected, did not trap, and did not reply with a refusal
+//	Served         calls from other canisters that got a reply without an error
+//	Passed()       Succeeded, plus the calls whose reply only looks like a refusal, such as false
+//	invalidPassed  the part of Passed that had invalid bytes or an unknown kind of command
 
 // Summarize adds the counts, the notes and the verdict to a result. guided is set if the search has used coverage, and
 // a canister that ran without it then gets a note.
@@ -51,6 +58,9 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 	t.addNotes(r, guided)
 
 	t.Decide(r)
+
+	// If New returns the server around a raft.FSM, the search has tested that server in place of the machine
+	// (server.go). The outline then shows the user how to write a lockstepFSM, which creates the machine itself.
 	if !r.Interrupted {
 		_, r.Outline = t.mistakenServer(r, updatesPanic, t.proposalsFail)
 	}
@@ -189,6 +199,8 @@ func (r *Result) failingAdvice(failing string) Summary {
 		return s.Then("%s", r.argumentsAdvice(method))
 	}
 
+	// With byBranch, the kinds of command are the branches of a raft.FSM's Apply, and not inferred forms. The search
+	// may be unable to generate an entry for such a branch, so it needs recorded entries.
 	for _, c := range r.Canisters {
 		if apply := c.applyCounts(); apply != nil && apply.byBranch {
 			return s.Then("%s", c.recordingAdvice())
@@ -442,6 +454,7 @@ func (t *Target) undecided(r *Result) Summary {
 		}
 	}
 
+	// A program that ticks has a timer or a heartbeat, so it can be tested even if it has no update method.
 	ticks := slices.ContainsFunc(t.Apps, func(a *App) bool { return a.Ticks })
 	steps := display.Count(r.Steps, "step")
 	onlyInvalid := r.Replays == nil && succeeded > 0 && succeeded == invalid // a program may skip what it does not know

@@ -21,6 +21,8 @@ func (r *directiveReader) readAccept(d *directives, pos token.Pos, text string) 
 		r.refuse(pos, "%v", err)
 		return
 	case !r.isFSM && !r.ForHost && (!directive.Check.IsOrdinary() || directive.Shapes != 0):
+		// The module is an ordinary package, not a raft.FSM. It can have findings of only some checks, the ordinary
+		// ones, such as a runtime error. Shapes, such as "lost", describe only differences in a raft.FSM's memory.
 		r.warn(pos, "//lockstep:accept has no effect here: it is for a finding about a raft.FSM")
 		return
 	case directive.Reason == accept.Placeholder:
@@ -39,6 +41,9 @@ func (r *directiveReader) readAccept(d *directives, pos token.Pos, text string) 
 
 // acceptLines returns the lines of metadata.DeclarationsSection that excuse findings in an ordinary package: its
 // //lockstep:accept directives, and metadata.ServerLine if its New may return the server around a raft.FSM.
+//
+// ServerLine excuses nil dereferences, since such a server has no Raft in a module. A package with a property does not
+// get the line: the property shows that the user means to test the result of New.
 func (a *annotator) acceptLines(p *program) string {
 	if a.fsm != nil { // metadata.FSMSection has its directives
 		return ""

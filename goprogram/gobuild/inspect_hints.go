@@ -9,9 +9,11 @@ import (
 )
 
 // Hints returns the values from the source that help the native judge to generate log entries: constants, regular
-// expressions and samples. The hints for the fields of a command are in Commands.
+// expressions and samples. A sample is a valid text for a parser that Apply reaches, such as "1m30s" for
+// time.ParseDuration. The hints for the fields of a command are in Commands.
 func (in *Inspection) Hints() *hints.Hints {
-	// There is no module, so the hints are loaded from the sections that a program without methods would have.
+	// There is no module, so the hints are loaded from the sections that a program without methods would have. The
+	// first holds the source's regular expressions and enumerations, and the second its integer and string constants.
 	sections := map[string]string{
 		hints.Metadata:    hintsSection(&in.source.classifier, &program{}),
 		constantsMetadata: constantsSection(in.source.Code),

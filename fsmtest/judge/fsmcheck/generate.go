@@ -12,7 +12,14 @@ import (
 
 // Running all checks on an entry costs dozens of runs, so the search does not judge every generated entry. A walk
 // (package walk) applies generated entries once, without checks, and proposes the logs that reach new code or fail.
-// This file turns those proposals into jobs. The frontier holds what all walks have reached.
+// This file turns those proposals into jobs. The frontier holds what all walks have reached, including the waypoints:
+// logs from which later walks continue.
+//
+// A search has several workers, each of type judge. A judge embeds a runner, which drives the user's test binary. The
+// runner owns an explorer, which makes the walks and calls back into the runner through the adapter walker.
+//
+// A runner abandons a log that it cannot judge any further (abandon.go). Some reasons make the judge repeat the log.
+// After others, such as a hang, the log is lost: it gets no verdict.
 
 const (
 	// maxLostGenerated is the number of generated logs that may be lost, as by a hang, plus one for each ten judged
@@ -96,13 +103,13 @@ func (g *generatedLogs) noteFullChecks(took time.Duration) {
 	g.search.update(func() { g.quickestChecks = min(cmp.Or(g.quickestChecks, took), took) })
 }
 
-// tolerateLoss turns a lost generated log into a mere caveat, since the server may never send the entry that has ended
-// it. It reports whether it has done so: if the search has nothing else to judge, the loss must count. The caller holds
-// the lock.
+// tolerateLoss turns a lost generated log into a mere caveat, since the user's server may never propose the generated
+// entry at which the machine has hung or crashed. It reports whether it has done so: if the search has nothing else to
+// judge, the loss must count. The caller holds the lock.
 func (g *generatedLogs) tolerateLoss(j job, a *abandonment) bool {
 	s := g.search
 
-	// A walk has proposed this log for its failure, and other entries are known to work.
+	// A walk has proposed this log for its failure. A waypoint shows that other entries work.
 	isExpected := j.proposal.IsFailure && s.frontier.HasWaypoints()
 	hasOtherLogs := s.tally.stats.Judged > 0 || len(s.inputs.Given) > 0 || s.given.awaitsRecording
 	if !isExpected && !hasOtherLogs {
@@ -138,7 +145,8 @@ func (g *generatedLogs) whyNotGenerated() string {
 }
 
 // suspectLogs is the source of the few generated logs that are judged even after the budget is spent, because their
-// walk has seen something suspicious, such as a new read of the clock.
+// walk has seen something suspicious, such as a new read of the clock. To promote such a suspect is to make it urgent,
+// so that it is judged before the search ends. The frontier allows only a few promotions.
 type suspectLogs struct{ *generatedLogs }
 
 func (s suspectLogs) isReady() bool { return s.search.frontier.CanPromote() }
@@ -162,6 +170,8 @@ func (rn *runner) ensureExplorer(judgesProperties bool) *walk.Explorer {
 // walker lets an explorer run its sessions on a runner. It implements walk.Job.
 type walker struct{ *runner }
 
+// Begin starts the session of a walk. The walk's entries are untried, so a crash at one of them need not be a defect.
+// No earlier run is compared with a walk, so Recycle can now replace a process that has had many machines.
 func (w walker) Begin(clock time.Time) *session.Session {
 	w.job.clock = clock
 	w.entriesKnownGood = false

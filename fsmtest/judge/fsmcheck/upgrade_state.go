@@ -14,6 +14,17 @@ import (
 // the same log, one written by each version. If they differ in data that the old version has too, that is a violation.
 // A difference in state that only the new version has is a warning. Fields may have been renamed, so the old version
 // decides which is which: it restores the new version's snapshots, and shows what it sees there.
+//
+// The restored machines (upgradeStates) are:
+//
+//	newFromOld  the new version, from the old version's snapshot: an upgraded node
+//	newFromNew  the new version, from its own snapshot: a node that has replayed the log
+//	oldFromOld  the old version, from its own snapshot
+//	oldFromNew  the old version, from the new version's snapshot: a rollback
+//	roundTrip   the old version, from the snapshot of newFromOld: an upgrade and then a rollback
+//
+// A difference inside goleveldb (InLevelDB) is provisional, since that database's pending writes are guessed. Such a
+// difference only warns, so it must not make another difference a violation, or turn off later comparisons.
 
 // compareStates adds the mismatches between the restored machines, in the upgrade and in a rollback.
 func (x *upgradeTrial) compareStates(s *upgradeStates) {
@@ -78,11 +89,13 @@ func (x *upgradeTrial) classifyDifferences(s *upgradeStates, forward []image.Dif
 					"If that field is gone on purpose, name it in //lockstep:drop."
 			}
 
-			// If Restore has lost nothing, Apply has changed. That is a changed outcome, though no reply shows it. So
-			// it only warns if it needs an entry that the old tests lack.
+			// Either Restore has lost old data, or the new Apply has another outcome for an old entry. Restore is
+			// cleared if a round trip loses nothing, if it has kept this value, or if only newFromOld has the value
+			// (d.After is that of newFromNew). A changed outcome matters only if an old server has proposed the entry,
+			// so by default it only warns if the log has an entry that the old tests lack.
 			isOutcome := restoresAll || restored[d.Path] || d.After == nil
 			x.add(m.unusualIf(isOutcome && x.hasUntestedEntry(x.script)))
-			s.hasDiverged = s.hasDiverged || !d.InLevelDB
+			s.hasDiverged = s.hasDiverged || !d.InLevelDB // hasDiverged turns off the comparison of later replies
 		default:
 			x.add(x.differenceOf(newStateDiffers, d))
 			s.newStatePatterns = ordered.Add(s.newStatePatterns, d.Kind)
@@ -105,7 +118,8 @@ func (x *upgradeTrial) acceptsLoss(d image.Difference) bool {
 	})
 }
 
-// overlapsAny reports whether the place of d contains that of one of the others, or lies in it.
+// overlapsAny reports whether the place of d contains that of one of the others, or lies in it. It compares
+// Kind, such as .users[*].Age, and not Path, such as .users["ann"].Age, so the keys need not match.
 func overlapsAny(d image.Difference, others []image.Difference) bool {
 	return slices.ContainsFunc(others, func(other image.Difference) bool { return areNested(d.Kind, other.Kind) })
 }

@@ -9,8 +9,16 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/gosource/gotypes"
 )
 
-// These methods interpret statements for a walk (walk.go). A branch is skipped only if the walk's bindings exclude it,
-// and a loop's body is visited once. Their result ends is true if control never reaches the next statement.
+// These methods interpret statements for a walk (walk.go). A walk looks for the commands that a method accepts, so that
+// valid ones can be generated: which types the input is decoded into, which constants select the kind of command, and
+// which fields are read.
+//
+//   - A binding is an assumption about a part of the input, such as that the field Op is "put".
+//   - A value escapes if it reaches code that the walk does not follow. All its fields then count as read.
+//   - A tracked value is neither unknown (nil) nor a constant: for example, a part of the input or a closure.
+//
+// A branch is skipped only if the walk's bindings exclude it, and a loop's body is visited once. The methods' result
+// ends is true if control never reaches the next statement.
 
 // block interprets a list of statements, up to the first that ends.
 func (w *walk) block(list []ast.Stmt) (ends bool) { return slices.ContainsFunc(list, w.statement) }
@@ -257,7 +265,9 @@ func (w *walk) assignment(s *ast.AssignStmt) {
 			w.define(target, values[i])
 		case s.Tok == token.ASSIGN:
 			w.store(target, values[i])
-		case isMask: // a header whose flags are masked out still selects the kind
+		case isMask:
+			// In "kind := data[0]; kind &= 0x7f", the mask only clears a flag. The variable keeps its value in the
+			// walk, so that a later switch on it still selects the kind of command.
 			noteFlags(w.eval(target), mask, s.Tok == token.AND_ASSIGN)
 		default:
 			w.escape(values[i])
@@ -352,8 +362,9 @@ func (w *walk) addEntry(table types.Type, e tableEntry) {
 	}
 	w.tables[key] = append(slices.DeleteFunc(w.tables[key], sameKey), e)
 
-	// The handlers of a table within the method may have captured the input, so they escape. They may never be called,
-	// so their decoders do not count.
+	// A handler that the method itself registers may be a closure that has captured the input. Letting it escape
+	// interprets its body, so the fields that it uses count as read. But it may belong to another kind of command and
+	// never run, so speculative keeps the types that it decodes out of this kind's form.
 	if !w.initializing {
 		defer func(was bool) { w.speculative = was }(w.speculative)
 		w.speculative = true

@@ -9,6 +9,14 @@ import (
 
 // Directives collects a program's //lockstep:drop, version and migrate. The caller finds the comments, passes each to
 // its Read method in the order of the source, and then calls Resolve.
+//
+//	//lockstep:drop Job.note   an upgrade may discard this field
+//	//lockstep:version 3       the state has version 3
+//	//lockstep:migrate 2       the method below converts a state of version 2
+//
+// A version is a number that is saved with the state. An upgrade between different versions runs the migrations from
+// the saved version. A program has a single version, but several of its packages may have a directive, so Resolve must
+// choose one (version.go).
 type Directives struct {
 	source *Source
 
@@ -17,7 +25,7 @@ type Directives struct {
 	// droppedIn has the names that apply to one package only, by that package's path.
 	droppedIn map[string][]string
 	// dropLines has all dropped names as they are written, sorted. It omits names such as Job.note.values@4, which
-	// apply to one version only.
+	// only lets the migrations from version 4 leave the field Job.note empty.
 	dropLines []string
 	// versions has the version directives of all the user's packages.
 	versions []versionDirective
@@ -49,7 +57,13 @@ func (d *Directives) stateName() *types.TypeName {
 	return gotypes.WithoutPointer(d.state).(*types.Named).Obj()
 }
 
-// describe sets the findings that the directives decide.
+// describe copies what the directives decide into f, the result of the analysis, which gobuild puts into the module.
+//
+// Package guest/state reads f.Config inside the module, during an upgrade. VersionSharedWith names another service in
+// the build with the same version. A saved state may have its number from there, and so skip a migration by mistake.
+//
+// f.Retention becomes a custom section, for readers outside the module. For example, a reload compares two modules'
+// sections, and holds back an upgrade that changes the version or drops a field.
 func (d *Directives) describe(f *Findings) {
 	f.Migrations = d.migrations
 	f.Config.Dropped = slices.Clone(d.dropped) // the analysis appends the ignored variables
