@@ -25,14 +25,13 @@ type abandonment struct {
 	err error
 }
 
+// abandonKind says why a log was given up. The zero value is a call that has crashed or hung through no clear fault of
+// the machine, or a state that cannot be read.
 type abandonKind int
 
 const (
-	// callFailed is a call that has crashed or hung through no clear fault of the machine, or a state that cannot be
-	// read.
-	callFailed abandonKind = iota
 	// startFailed is a failure of lockstepFSM on an empty folder.
-	startFailed
+	startFailed abandonKind = iota + 1
 	// startDenied is a failure of lockstepFSM after a denial of the sandbox.
 	startDenied
 	// sharedProcessCrashed is the crash of a process that has had several machines. The goroutines and the memory of

@@ -39,14 +39,12 @@ type cachedTest struct {
 	Turn time.Time
 }
 
-// testStatus says in which version a test has last run.
+// testStatus says in which version a test has last run. The zero value is for a test without a run in the cache.
 type testStatus int
 
 const (
-	// statusNotRun is for a test without a run in the cache.
-	statusNotRun testStatus = iota
 	// statusStale is for a run in another version.
-	statusStale
+	statusStale testStatus = iota + 1
 	// statusInLimits is for a run in this version, within the limits of a recording.
 	statusInLimits
 	// statusBeyondLimits is for a run in this version that those limits would leave out.

@@ -50,14 +50,12 @@ type shape struct {
 	roles map[string]role
 }
 
-// role says what a field is for in a container.
+// role says what a field is for in a container. The zero value is for a field that may hold the program's data.
 type role uint8
 
 const (
-	// elementRole is for a field that may hold the program's data.
-	elementRole role = iota
 	// layoutRole is for a field that is always layout: a library's bookkeeping, or a field with the tag lockstep:"-".
-	layoutRole
+	layoutRole role = iota + 1
 	// towerRole is for the links of a skip list's node, one for each level.
 	towerRole
 	// indexRole is for a number that may be an element's position in a heap.

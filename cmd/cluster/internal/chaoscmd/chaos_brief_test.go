@@ -185,7 +185,8 @@ func TestPassingCampaignEndsWithItsVerdict(t *testing.T) {
 			b.addWarnings(&chaosRun{Plan: new(plan.Plan), Verdict: v})
 		}
 		b.sayWarnings()
-		out.summary(b, []history.MarkName{history.MarkDiskFull}, &batchEnd{figures: "fast", next: "more"})
+		end := &batchEnd{judgement: verdict.Agreed, figures: "fast", next: "more"}
+		out.summary(b, []history.MarkName{history.MarkDiskFull}, end)
 
 		text := got.String()
 		parts := []string{"app.take (query) never", "disk-full", "never had an effect", "open files", "fast", "twice"}
