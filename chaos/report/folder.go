@@ -182,7 +182,7 @@ func load(dir string, readEvents func(*Loaded, *history.Scanner)) (*Loaded, erro
 			return fmt.Errorf("%s has the digest %s, the run of %s had a plan with %s: they belong to different runs",
 				filepath.Join(dir, PlanFile), got, HistoryFile, want)
 		}
-		if l.Verdict, err = readVerdict(dir); err == nil {
+		if l.Verdict, err = ReadVerdict(dir); err == nil {
 			readEvents(l, s)
 		}
 		return err
@@ -193,8 +193,8 @@ func load(dir string, readEvents func(*Loaded, *history.Scanner)) (*Loaded, erro
 	return l, nil
 }
 
-// readVerdict returns the verdict stored in dir, or nil if there is none.
-func readVerdict(dir string) (*check.Verdict, error) {
+// ReadVerdict returns the verdict stored in dir, or nil if there is none.
+func ReadVerdict(dir string) (*check.Verdict, error) {
 	text, err := readSmall(filepath.Join(dir, VerdictFile), maxVerdictBytes)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
@@ -206,7 +206,7 @@ func readVerdict(dir string) (*check.Verdict, error) {
 	if err := json.NewDecoder(bytes.NewReader(text)).Decode(v); err != nil {
 		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, VerdictFile), err)
 	}
-	if v.Judgement != v.Judgement.Generic() { // missing, or the word of another command
+	if !v.Judgement.IsGeneric() { // missing, or the word of another command
 		return nil, fmt.Errorf("%s: unknown judgement %q", filepath.Join(dir, VerdictFile), v.Judgement)
 	}
 	return v, nil

@@ -55,7 +55,7 @@ func OriginOf(planPath string) *Origin {
 	if text, err := readSmall(filepath.Join(dir, buildFile), maxBuildBytes); err == nil {
 		origin.Build = strings.TrimSpace(string(text))
 	}
-	v, err := readVerdict(dir)
+	v, err := ReadVerdict(dir)
 	origin.Failed = err != nil || v != nil && v.Judgement == verdict.Violation
 	return origin
 }

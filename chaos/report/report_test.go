@@ -357,7 +357,7 @@ func TestAStoredVerdictNeedsTheWordOfAChaosRun(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, VerdictFile), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := readVerdict(dir); (err == nil) != isValid {
+		if _, err := ReadVerdict(dir); (err == nil) != isValid {
 			t.Errorf("%s: the error is %v", text, err)
 		}
 	}

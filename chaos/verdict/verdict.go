@@ -10,12 +10,11 @@ type Verdict string
 
 // These verdicts have the exit code 0.
 const (
-	Agreed   Verdict = "agreed"    // a cluster's run has checked all that it must, and nothing failed
-	Held     Verdict = "held"      // a search or a replay has found no violation
-	Passed   Verdict = "passed"    // the cluster has recovered from a drill's disaster
-	Succeeds Verdict = "succeeds"  // a rehearsed upgrade has succeeded, and all its effects are known
-	NotTried Verdict = "not-tried" // the upgrade of a raft.FSM could not be tested; the search's verdict stays
-	Skipped  Verdict = "skipped"   // a drill or a run has tested nothing, and does not decide its command's verdict
+	Agreed   Verdict = "agreed"   // a cluster's run has checked all that it must, and nothing failed
+	Held     Verdict = "held"     // a search or a replay has found no violation
+	Passed   Verdict = "passed"   // the cluster has recovered from a drill's disaster
+	Succeeds Verdict = "succeeds" // a rehearsed upgrade has succeeded, and all its effects are known
+	Skipped  Verdict = "skipped"  // a drill or a run has tested nothing, and does not decide its command's verdict
 )
 
 // These verdicts have the exit code 1.
@@ -26,8 +25,11 @@ const (
 	Breaks    Verdict = "breaks"    // a rehearsed upgrade has succeeded, but broke a property or changed an answer
 )
 
-// Undecided means that nothing has failed, but not all that must be checked could be. Its exit code is 2.
-const Undecided Verdict = "undecided"
+// These verdicts have the exit code 2.
+const (
+	Undecided Verdict = "undecided" // nothing has failed, but not all that must be checked could be
+	NotTried  Verdict = "not-tried" // the upgrade of a raft.FSM could not be tested; the search's own verdict stays
+)
 
 // These verdicts have the exit code 3. The test itself has failed, so nothing is known about its subject.
 const (
@@ -37,9 +39,9 @@ const (
 
 // byExitCode lists the verdicts for each exit code. The first of each list is the generic one.
 var byExitCode = [...][]Verdict{
-	{Agreed, Held, Passed, Succeeds, NotTried, Skipped},
+	{Agreed, Held, Passed, Succeeds, Skipped},
 	{Violation, Disagreed, Refused, Breaks},
-	{Undecided},
+	{Undecided, NotTried},
 	{HarnessError, Error, ""},
 }
 
@@ -64,6 +66,9 @@ func (v Verdict) ExitCode() int {
 // Generic returns the one of Agreed, Violation, Undecided and HarnessError that has the exit code of v.
 func (v Verdict) Generic() Verdict { return OfExitCode(v.ExitCode()) }
 
+// IsGeneric reports whether v is its own Generic form. The stored verdicts of chaos runs and campaigns all are.
+func (v Verdict) IsGeneric() bool { return v == v.Generic() }
+
 // Severity returns a rank by which the worst of several verdicts can be chosen. A violation ranks highest, so that
 // neither a failure of the harness nor missing evidence can hide it.
 func (v Verdict) Severity() int {
@@ -78,7 +83,7 @@ func Worst(a, b Verdict) Verdict {
 	return a
 }
 
-// UnmarshalText parses a verdict, and refuses an unknown word.
+// UnmarshalText parses the verdict of any command, and refuses an unknown word.
 func (v *Verdict) UnmarshalText(text []byte) error {
 	parsed := Verdict(text)
 	if !slices.Contains(byExitCode[parsed.ExitCode()], parsed) {

@@ -8,9 +8,9 @@ import (
 // The words and their codes are those of the manual.
 func TestExitCodes(t *testing.T) {
 	for word, want := range map[string]int{
-		"agreed": 0, "held": 0, "passed": 0, "succeeds": 0, "not-tried": 0, "skipped": 0,
+		"agreed": 0, "held": 0, "passed": 0, "succeeds": 0, "skipped": 0,
 		"violation": 1, "disagreed": 1, "refused": 1, "breaks": 1,
-		"undecided":     2,
+		"undecided": 2, "not-tried": 2,
 		"harness-error": 3, "error": 3,
 	} {
 		var v Verdict

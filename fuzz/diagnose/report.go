@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/story"
@@ -47,18 +46,17 @@ func memoryBytes(s fsm.MachineStatus) (size uint64) {
 // AddToReport saves a story in the folder of a finished report, and writes the report's page again.
 func AddToReport(dir string, s *story.Story) error {
 	plan, planErr := os.ReadFile(filepath.Join(dir, report.PlanFile))
-	verdictText, verdictErr := os.ReadFile(filepath.Join(dir, report.VerdictFile))
+	verdict, verdictErr := report.ReadVerdict(dir)
 	storyText, storyErr := json.MarshalIndent(s, "", "  ")
 	if err := errors.Join(planErr, verdictErr, storyErr); err != nil {
 		return err
 	}
-
-	var verdict check.Verdict
-	if err := json.Unmarshal(verdictText, &verdict); err != nil {
-		return fmt.Errorf("%s: %w", report.VerdictFile, err)
+	if verdict == nil {
+		return fmt.Errorf("%s has no %s", dir, report.VerdictFile)
 	}
+
 	if err := fsutil.WriteFile(filepath.Join(dir, story.File), append(storyText, '\n'), 0o644); err != nil {
 		return err
 	}
-	return report.Complete(dir, string(plan), verdict)
+	return report.Complete(dir, string(plan), *verdict)
 }

@@ -139,6 +139,8 @@ func parseSummary(text []byte) (*Summary, error) {
 		return nil, fmt.Errorf("invalid seeds %s", s.Seeds)
 	case slices.Contains(s.Causes, nil):
 		return nil, errors.New("a cause is null")
+	case slices.ContainsFunc(s.Causes, func(c *Cause) bool { return !c.Judgement.IsGeneric() }):
+		return nil, errors.New("a cause has an unknown judgement")
 	}
 	return s, nil
 }
