@@ -5,17 +5,14 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
-	"github.com/lockstep-raft/lockstep/chaos/localcluster"
+	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
-// MaxReplicas is the maximum cluster size. The replicas that reported a round are stored as the bits of one word.
-const MaxReplicas = localcluster.MaxReplicas
-
 // AgreementConfig configures an Agreement.
 type AgreementConfig struct {
-	// Replicas names the replicas, 1 to MaxReplicas. Report and Skip identify them by their index in this list.
+	// Replicas names the replicas, 1 to history.MaxReplicas. Report and Skip identify them by their index in this list.
 	Replicas []string
 	// From is the newest round that existed before the run. Rounds up to From are left out of the counts, so missing
 	// reports of them do not matter. They are still compared if two replicas report them, and a difference is a
@@ -97,10 +94,11 @@ func (d *Disagreement) String() string {
 
 // NewAgreement returns an Agreement with no reports.
 //
-// Preconditions: there are 1 to MaxReplicas replicas.
+// Preconditions: there are 1 to history.MaxReplicas replicas.
 func NewAgreement(c AgreementConfig) *Agreement {
-	if len(c.Replicas) < 1 || len(c.Replicas) > MaxReplicas {
-		panic(fmt.Sprintf("chaos: agreement of %d replicas, 1 to %d are possible", len(c.Replicas), MaxReplicas))
+	if len(c.Replicas) < 1 || len(c.Replicas) > history.MaxReplicas {
+		panic(fmt.Sprintf("chaos: agreement of %d replicas, 1 to %d are possible", len(c.Replicas),
+			history.MaxReplicas))
 	}
 	return &Agreement{replicas: c.Replicas,
 		roots: check.NewRootTable(check.RootTableConfig[struct{}]{Replicas: len(c.Replicas), From: uint64(c.From), Window: uint64(max(c.Window, 0))})}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -116,6 +117,6 @@ func (v Verdict) writeAudits(b *strings.Builder) {
 	}
 	if len(v.Audits) > 0 {
 		fmt.Fprintf(b, "audited: all live memory of every replica equals its state, byte for byte (%s in all)\n",
-			count(pages, "page", "pages"))
+			display.Count(pages, "page"))
 	}
 }

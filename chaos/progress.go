@@ -123,11 +123,3 @@ func duration(d time.Duration) string {
 
 // number formats n with thousands separators.
 func number(n uint64) string { return display.Count(n, "") }
-
-// count formats n followed by the singular or plural noun.
-func count(n uint64, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return number(n) + " " + many
-}

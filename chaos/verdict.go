@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -173,7 +174,7 @@ func checkpointTrouble(v Verdict) string {
 			continue
 		}
 		fmt.Fprintf(&b, " CHECKPOINTS FAILED: %s could not take %s", r.Name,
-			count(max(1, r.CheckpointsFailed), "checkpoint that was due", "checkpoints that were due"))
+			display.Inflect(max(1, r.CheckpointsFailed), "checkpoint that was due", "checkpoints that were due"))
 		if r.CheckpointFailure != "" {
 			fmt.Fprintf(&b, ", and its log grows until it can: %s", strings.TrimSuffix(r.CheckpointFailure, "."))
 		}
@@ -252,7 +253,7 @@ func doubts(v Verdict, e Evidence) []string {
 			d = append(d, strings.TrimSuffix(fmt.Sprintf("%s: %s (%s)", r.Name, r.State, r.Reason), " ()"))
 		}
 		if r.Missing > 0 && len(v.Replicas) > 1 && r.Missing != v.Rounds.Unproven() {
-			d = append(d, fmt.Sprintf("%s did not report %s", r.Name, count(r.Missing, "round", "rounds")))
+			d = append(d, fmt.Sprintf("%s did not report %s", r.Name, display.Count(r.Missing, "round")))
 		}
 	}
 	if !e.Settled && !lame {
@@ -265,7 +266,7 @@ func doubts(v Verdict, e Evidence) []string {
 func agreement(v Verdict, underWay uint64) string {
 	var b strings.Builder
 	everybody := v.Rounds.Witnessed[len(v.Replicas)]
-	fmt.Fprintf(&b, "AGREED: %d replicas, %s, ", len(v.Replicas), count(v.Rounds.Rounds, "round", "rounds"))
+	fmt.Fprintf(&b, "AGREED: %d replicas, %s, ", len(v.Replicas), display.Count(v.Rounds.Rounds, "round"))
 	if everybody == v.Rounds.Rounds {
 		b.WriteString("the same root on every replica after every round")
 	} else {
@@ -278,7 +279,7 @@ func agreement(v Verdict, underWay uint64) string {
 		b.WriteString(")")
 	}
 	if underWay > 0 {
-		fmt.Fprintf(&b, "; %s still under way", count(underWay, "later round was", "later rounds were"))
+		fmt.Fprintf(&b, "; %s still under way", display.Inflect(underWay, "later round was", "later rounds were"))
 	}
 	last := slices.MinFunc(v.Replicas, func(a, b ReplicaVerdict) int { return cmp.Compare(a.Round, b.Round) })
 	fmt.Fprintf(&b, "; last round %d, root %s.", last.Round, last.Root)

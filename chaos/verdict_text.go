@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -51,10 +52,10 @@ func (v Verdict) held() (names []string) {
 
 func (v Verdict) writeTraffic(b *strings.Builder) {
 	seconds := v.Elapsed.Seconds()
-	fmt.Fprintf(b, "%s: %s acknowledged", duration(v.Elapsed), count(v.Traffic.Acknowledged(), "message", "messages"))
+	fmt.Fprintf(b, "%s: %s acknowledged", duration(v.Elapsed), display.Count(v.Traffic.Acknowledged(), "message"))
 	if seconds > 0 {
 		fmt.Fprintf(b, " (%s a second) in %s (%s a second)", number(uint64(float64(v.Traffic.Acknowledged())/seconds)),
-			count(v.Rounds.Rounds, "round", "rounds"), number(uint64(float64(v.Rounds.Rounds)/seconds)))
+			display.Count(v.Rounds.Rounds, "round"), number(uint64(float64(v.Rounds.Rounds)/seconds)))
 	}
 	writeStatuses(b, "\nupdates", v.Traffic.Updates, v.Traffic.Latency)
 	writeStatuses(b, "\nqueries", v.Traffic.Queries, v.Traffic.QueryLatency)

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // Options describes the state machine under test and its commands. Command is required, and so is New or Open.
@@ -137,12 +139,13 @@ func (rn *runner) testClusters(job childJob) {
 	}
 	rn.relay(v, "in simulated clusters")
 	if v.Clusters > 0 {
-		rn.t.Logf("tested %s in %.2f s; faults that struck: %s", count(v.Clusters, "simulated cluster", "simulated clusters"), time.Since(began).Seconds(), v.faults())
+		rn.t.Logf("tested %s in %.2f s; faults that struck: %s", display.Plural(v.Clusters, "simulated cluster"),
+			time.Since(began).Seconds(), v.faults())
 	}
 	rn.reportUnconfirmed(v.unconfirmed)
 	if !rn.failed && v.Late > 0 {
 		rn.t.Logf("skipped: states and answers in %s that stalled or did not catch up after the faults",
-			count(v.Late, "cluster", "clusters"))
+			display.Plural(v.Late, "cluster"))
 	}
 	if !rn.failed {
 		rn.reportAnswers(v.tally)

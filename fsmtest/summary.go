@@ -3,18 +3,18 @@ package fsmtest
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // summary returns the log message that says what was tested and what was skipped. lists is the number of command lists
 // that ran, out of wanted.
 func (rn *runner) summary(lists, wanted int, seconds float64) string {
-	text := fmt.Sprintf("tested %s of commands in %.2f s: %s, snapshots of up to %s", count(lists, "list", "lists"),
+	text := fmt.Sprintf("tested %s of commands in %.2f s: %s, snapshots of up to %s", display.Plural(lists, "list"),
 		seconds,
-		count(rn.coverage.commands, "command", "commands"), count(rn.coverage.largestSnapshot, "byte", "bytes"))
+		display.Plural(rn.coverage.commands, "command"), display.Plural(rn.coverage.largestSnapshot, "byte"))
 	if rn.failed {
 		return text
 	}
@@ -23,7 +23,7 @@ func (rn *runner) summary(lists, wanted int, seconds float64) string {
 	}
 	if rn.coverage.longestList < rn.Commands {
 		text += fmt.Sprintf("\nskipped: the longest list had %s, not %d; every fourth seed from seed 3 on has that many",
-			count(rn.coverage.longestList, "command", "commands"), rn.Commands)
+			display.Plural(rn.coverage.longestList, "command"), rn.Commands)
 	}
 	return text + rn.skipped()
 }
@@ -76,11 +76,4 @@ func (rn *runner) reportUnread() {
 		rn.logOrFail("these tables could not be read, and are seen only through snapshots and answers. "+
 			"Options.State can return their rows."+strings.Join(lines, ""), true)
 	}
-}
-
-func count(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return strconv.Itoa(n) + " " + many
 }

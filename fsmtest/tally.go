@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // tally counts what a child process has checked, and what it could not check.
@@ -41,8 +43,8 @@ func (rn *runner) reportAnswers(t tally) {
 	rn.reproCommand = ""
 	switch {
 	case t.Answers > 0:
-		rn.t.Logf("checked %s to %s of clients", count(t.Answers, "answer", "answers"),
-			count(t.Operations, "operation", "operations"))
+		rn.t.Logf("checked %s to %s of clients", display.Plural(t.Answers, "answer"),
+			display.Plural(t.Operations, "operation"))
 	case t.Operations > 0 && t.Undecided == 0:
 		rn.logOrFail(fmt.Sprintf("no answer to a client was checked: all %d operations ended with an error or timed out.\n"+
 			"Client.Do must return an error only if the outcome is unknown.", t.Operations), false)
@@ -50,7 +52,7 @@ func (rn *runner) reportAnswers(t tally) {
 	if t.Undecided > 0 {
 		rn.logOrFail(fmt.Sprintf("the clients' answers in %s were not checked: the search for an order gave up after %d "+
 			"steps. Operations that end with an error from Client.Do lengthen it most.",
-			count(t.Undecided, "cluster", "clusters"), linearizerSteps), t.Answers > 0)
+			display.Plural(t.Undecided, "cluster"), linearizerSteps), t.Answers > 0)
 	}
 }
 

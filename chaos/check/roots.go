@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 const rootsDoc = `All replicas that applied a round have the same state root at the same log index. A round that is
@@ -113,14 +114,8 @@ func (c *roots) finish() Finding {
 	case truth.Vouched() < c.suite.rounds():
 		f.State, f.Reason = Open, fmt.Sprintf("the newest round, %d, was reported by one replica only", truth.Newest())
 	case older > 0:
-		f.Reason = fmt.Sprintf("%s by one replica only; newer ones by more", plural(older, "round was reported", "rounds were reported"))
+		f.Reason = fmt.Sprintf("%s by one replica only; newer ones by more",
+			display.Inflect(older, "round was reported", "rounds were reported"))
 	}
 	return f
-}
-
-func plural(n uint64, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -114,7 +115,7 @@ func (s *Suite) warnings(calls []CallCount) (all []wording.Text) {
 		if st.significant() {
 			from, length, _ := st.final()
 			all = append(all, wording.Format("%s replied %s, then only failed from round %d on: %s, the last one %s",
-				st.last.subject(), plural(st.replies, "time", "times"), from, plural(length, "call", "calls"),
+				st.last.subject(), display.Plural(st.replies, "time"), from, display.Plural(length, "call"),
 				wording.Answer(history.AnswerText(st.last.Ended, st.last.ShortReason()))))
 		}
 	}
@@ -145,7 +146,7 @@ func (s *Suite) warnings(calls []CallCount) (all []wording.Text) {
 			command = "--limits"
 		}
 		all = append(all, wording.Format("%s of %s ended %s. %s",
-			plural(c.Calls, "call", "calls"), c.subject(), c.Ended, hint.Advice(command)))
+			display.Plural(c.Calls, "call"), c.subject(), c.Ended, hint.Advice(command)))
 	}
 	for _, method := range slices.Sorted(maps.Keys(s.pace.slow)) {
 		if s.pace.slow[method] >= minBusyNotes {
@@ -191,7 +192,7 @@ func neverSucceeded(calls []CallCount) (warnings []wording.Text) {
 				ended = "returned an error"
 			}
 			warnings = append(warnings, wording.Format("%s never succeeded: %s, most often %s", c.subject(),
-				plural(n, "call", "calls"), wording.Answer(history.AnswerText(ended, c.ShortReason()))))
+				display.Plural(n, "call"), wording.Answer(history.AnswerText(ended, c.ShortReason()))))
 		}
 	}
 	return warnings

@@ -60,11 +60,3 @@ func (r *harness) nameList(replicas ...int) string {
 	}
 	return strings.Join(names, " and ")
 }
-
-// plural returns a number with its noun, such as "1 replica" or "3 replicas".
-func plural[N int | uint64](n N, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/child"
 	"github.com/lockstep-raft/lockstep/chaos/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
@@ -78,7 +78,7 @@ type harness struct {
 }
 
 func newRoots() *check.RootTable[struct{}] {
-	return check.NewRootTable(check.RootTableConfig[struct{}]{Replicas: chaos.MaxReplicas})
+	return check.NewRootTable(check.RootTableConfig[struct{}]{Replicas: history.MaxReplicas})
 }
 
 // openHarness creates the folder of a drill, without any replicas.

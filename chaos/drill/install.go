@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -23,9 +24,9 @@ type sent struct {
 
 // String summarizes the transfer for the report of a drill.
 func (s sent) String() string {
-	text := fmt.Sprintf("%d KiB in %s", s.carried>>10, plural(s.attempts, "transfer"))
+	text := fmt.Sprintf("%d KiB in %s", s.carried>>10, display.Plural(s.attempts, "transfer"))
 	if s.known > 0 {
-		text += fmt.Sprintf(", one of which reused %s that had arrived before", plural(s.known, "page"))
+		text += fmt.Sprintf(", one of which reused %s that had arrived before", display.Plural(s.known, "page"))
 	}
 	return text
 }
@@ -199,7 +200,7 @@ func killSenderOf(r *harness) error {
 		return undecided("no kill of a leader hit a transfer")
 	}
 	r.destroyed("all data of %s, and then the leader's process, by %s while it sent a checkpoint", r.nameList(v),
-		plural(hits, "SIGKILL"))
+		display.Plural(hits, "SIGKILL"))
 	if err := r.wait("the replica has a state", func() bool { s, ok := r.status(v); return ok && s.Round > 0 }); err != nil {
 		return err
 	}

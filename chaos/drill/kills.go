@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // kills is the number of times that a drill kills a replica.
@@ -86,7 +87,8 @@ func (r *harness) killRepeatedly(what string, appears func([]string) bool) error
 		if hit {
 			hits++
 		}
-		r.destroyed("the process of follower %s, by %s; %d left %s on its disk", r.nameList(v), plural(i+1, "SIGKILL"),
+		r.destroyed("the process of follower %s, by %s; %d left %s on its disk", r.nameList(v),
+			display.Plural(i+1, "SIGKILL"),
 			hits, what)
 		r.beginRepair(func() string { return r.nameList(v) + " restarted from its own disk and " + r.caughtUp(v) })
 		if err := r.start(v); err != nil {

@@ -17,7 +17,7 @@ import (
 const (
 	// MaxLine bounds one line in bytes.
 	MaxLine = 1 << 16
-	// MaxReplicas bounds the replicas of a history.
+	// MaxReplicas bounds the replicas of a history. The checks store a set of replicas as the bits of one word.
 	MaxReplicas = 64
 )
 

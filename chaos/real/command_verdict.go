@@ -100,21 +100,21 @@ func (c *CommandResult) judge(stopped, url string) (history.Outcome, string) {
 	case stopped != "":
 		return history.Unknown, text
 	case tested:
-		text += fmt.Sprintf(", with %s answered and %s during them", plural(c.Calls, "call"),
-			plural(uint64(c.Faults), "fault"))
+		text += fmt.Sprintf(", with %s answered and %s during them", display.Plural(c.Calls, "call"),
+			display.Plural(uint64(c.Faults), "fault"))
 	case c.Requests == 0 && c.Direct:
 		text += ", and sent nothing: it must split $LOCKSTEP_URL at its commas, and use those addresses"
 	case c.Requests == 0:
 		text += fmt.Sprintf(", and sent nothing to %s: it must use $LOCKSTEP_URL, or --listen must name its address",
 			url)
 	case c.Calls == 0:
-		text += fmt.Sprintf(", and no canister answered any of its %s", plural(c.Requests, "request"))
+		text += fmt.Sprintf(", and no canister answered any of its %s", display.Plural(c.Requests, "request"))
 	case c.Direct && c.ExitCode != 0: // its troubles explain more than the next cases
-		text += fmt.Sprintf(", with %s answered", plural(c.Calls, "call"))
+		text += fmt.Sprintf(", with %s answered", display.Plural(c.Calls, "call"))
 	case c.unanswered > c.Calls:
 		text += fmt.Sprintf(", but most of its calls went unanswered: %d of %d", c.unanswered, c.unanswered+c.Calls)
 	default:
-		text += fmt.Sprintf(", and no fault struck during its %s", plural(c.Calls, "call"))
+		text += fmt.Sprintf(", and no fault struck during its %s", display.Plural(c.Calls, "call"))
 	}
 	if c.Direct && c.Requests > 0 {
 		text += "; it met " + c.Troubles()
@@ -134,8 +134,9 @@ func (c *CommandResult) judge(stopped, url string) (history.Outcome, string) {
 // Troubles describes what a direct command has met, and what that has left untested. It continues "it met ".
 func (c *CommandResult) Troubles() string {
 	text := fmt.Sprintf("%s, %s, %s and %s of an address, and made %s in a session",
-		display.Count(c.Lost, "lost reply"), plural(c.Unknown, "other unknown outcome"), plural(c.Refused, "refusal"),
-		plural(c.Outages, "outage"), display.Count(c.Repeated, "retry"))
+		display.Count(c.Lost, "lost reply"), display.Plural(c.Unknown, "other unknown outcome"),
+		display.Plural(c.Refused, "refusal"),
+		display.Plural(c.Outages, "outage"), display.Count(c.Repeated, "retry"))
 	switch {
 	case c.ExitCode != 0:
 	case c.Lost == 0:
@@ -144,11 +145,4 @@ func (c *CommandResult) Troubles() string {
 		text += ", so it cannot know whether those updates ran once"
 	}
 	return text
-}
-
-func plural(n uint64, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -192,14 +192,14 @@ func (s *Summary) unfinished() string {
 		return "was interrupted"
 	case s.State == Failed:
 		return "failed: " + s.Error
-	case s.State == OutOfTime && s.Seeds != nil && s.Seeds.Open && s.Total() > 0:
+	case s.State == OutOfTime && s.Seeds != nil && s.Seeds.Open && s.Runs.Total() > 0:
 	case s.State == OutOfTime:
-		return fmt.Sprintf("used up its budget after %d of %d seeds", s.Total(), planned)
-	case s.Total() == planned+1 && s.Runs.Of(verdict.Violation) > 0 &&
+		return fmt.Sprintf("used up its budget after %d of %d seeds", s.Runs.Total(), planned)
+	case s.Runs.Total() == planned+1 && s.Runs.Of(verdict.Violation) > 0 &&
 		s.Seeds != nil: // the search after the seeds failed
 	case s.endedBeforeSeeds():
-	case s.Total() != planned:
-		return fmt.Sprintf("has %d runs, and should have %d", s.Total(), planned)
+	case s.Runs.Total() != planned:
+		return fmt.Sprintf("has %d runs, and should have %d", s.Runs.Total(), planned)
 	}
 	return ""
 }
@@ -214,7 +214,7 @@ func (r *Result) next() string {
 		seeds = append(seeds, Shard{Index: index, Count: r.first.Shard.Count}.First(*r.Seeds))
 	}
 	for _, f := range r.folders {
-		if seeds = append(seeds, f.Next); f.Total() == 0 {
+		if seeds = append(seeds, f.Next); f.Runs.Total() == 0 {
 			seeds = append(seeds, f.Shard.First(*r.Seeds))
 		}
 	}
@@ -240,7 +240,7 @@ func (r *Result) conclude() {
 	if slices.ContainsFunc(r.Causes, func(c *Cause) bool { return c.Name == Unrepeatable }) {
 		r.doubt("a seed that ran twice did not repeat exactly")
 	}
-	if r.Runs.Of(verdict.Agreed) == 0 && r.Total() == r.Untested && r.Untested > 0 {
+	if r.Runs.Of(verdict.Agreed) == 0 && r.Runs.Total() == r.Untested && r.Untested > 0 {
 		r.doubt("every run tested too little")
 	}
 	if why := r.Shortfall(); why != "" && r.first.NeedsUpdates && r.Runs.Of(verdict.Violation) == 0 {

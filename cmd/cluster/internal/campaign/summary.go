@@ -165,7 +165,7 @@ func Begin(dir string, shard Shard, id Identity) (*Recorder, error) {
 	if err == nil {
 		err = claim.Close()
 	} else if errors.Is(err, fs.ErrExist) {
-		if old, err := readSummary(dir); err != nil || old.State != Failed || old.Total() > 0 {
+		if old, err := readSummary(dir); err != nil || old.State != Failed || old.Runs.Total() > 0 {
 			return nil, errors.Join(
 				fmt.Errorf("%s holds the result of a shard already: remove it, or name another folder", dir),
 				MarkRefused(dir))

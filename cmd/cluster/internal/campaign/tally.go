@@ -65,7 +65,7 @@ func (e Example) Title() string {
 func (t *Tally) endedBeforeSeeds() bool {
 	isSeed := func(e Example) bool { return !e.IsSearch }
 	hasSeed := slices.ContainsFunc(t.Causes, func(c *Cause) bool { return slices.ContainsFunc(c.Examples, isSeed) })
-	return len(t.Causes) > 0 && !hasSeed && t.Total() == t.Runs.Of(verdict.Violation)
+	return len(t.Causes) > 0 && !hasSeed && t.Runs.Total() == t.Runs.Of(verdict.Violation)
 }
 
 // Limits on a Tally. Further causes are counted together, under the name otherCauses.
@@ -87,9 +87,6 @@ func (t *Tally) batch() *check.Batch {
 	return &check.Batch{Runs: t.Runs, Untested: t.Untested, Rounds: t.Rounds, Calls: t.Calls, Marks: t.Marks,
 		Struck: t.Struck, Successes: t.Successes}
 }
-
-// Total returns the number of runs.
-func (t *Tally) Total() uint64 { return t.Runs.Total() }
 
 // AddFailure counts a run under its cause, and reports whether that is a new one.
 func (t *Tally) AddFailure(cause string, j verdict.Verdict, e Example) bool {

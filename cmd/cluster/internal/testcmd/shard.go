@@ -65,7 +65,7 @@ func (s *ShardFlag) Record(dir string, id campaign.Identity, run func() error) (
 	}
 
 	failed := s.Summary.Save()
-	if hasBegun := s.Summary.Total() > 0 || s.Summary.Reachable != nil; s.Page != "" && hasBegun {
+	if hasBegun := s.Summary.Runs.Total() > 0 || s.Summary.Reachable != nil; s.Page != "" && hasBegun {
 		failed = campaign.MergeOne(dir, &s.Summary.Summary).WritePage(dir)
 	}
 	if failed != nil {
