@@ -107,28 +107,25 @@ func addSupport(files map[string][]byte, p *gobuild.Package) error {
 	imports := strings.NewReplacer(`"`+lockstepPrefix+"fuzz/", copies, `"`+lockstepPrefix+"goprogram/", copies,
 		`"`+lockstepPrefix+"chaos/", copies)
 
-	copyTree := func(source fs.FS, root, parent string) error {
-		return fs.WalkDir(source, root, func(name string, e fs.DirEntry, err error) error {
-			if err != nil || e.IsDir() || strings.HasSuffix(name, "_test.go") {
-				return err
-			}
-			text, err := fs.ReadFile(source, name)
-			copied := imports.Replace(string(text))
-			files[filepath.Join(p.ModuleDir, supportDir, parent, name)] = []byte(gobuild.LanguageVersion + copied)
+	for _, tree := range []struct {
+		from         fs.FS
+		root, parent string
+	}{
+		{supportFiles, ".", "native"},
+		{ddmin.Copied, ".", "ddmin"},
+		{goprogram.Copied, "guest/codec", ""},
+		{goprogram.Copied, "guest/rename", ""},
+	} {
+		sources, err := gobuild.EmbeddedSources(tree.from, tree.root)
+		if err != nil {
 			return err
-		})
+		}
+		for name, text := range sources {
+			copied := gobuild.LanguageVersion + imports.Replace(text)
+			files[filepath.Join(p.ModuleDir, supportDir, tree.parent, name)] = []byte(copied)
+		}
 	}
-
-	if err := copyTree(supportFiles, ".", "native"); err != nil {
-		return err
-	}
-	if err := copyTree(ddmin.Copied, ".", "ddmin"); err != nil {
-		return err
-	}
-	if err := copyTree(goprogram.Copied, "guest/codec", ""); err != nil {
-		return err
-	}
-	return copyTree(goprogram.Copied, "guest/rename", "")
+	return nil
 }
 
 // addJSONHeaders adds a generated file to the copy of package wire. The file fills in wire.JSONHeaders for each method

@@ -1,9 +1,9 @@
 package gobuild
 
 import (
-	"bytes"
 	"fmt"
 	"io/fs"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -101,23 +101,31 @@ func (g *generator) addCopies(from fs.FS, root string) error {
 	dir, parent := filepath.Join(g.Root.Dir, mainDir), g.Root.ImportPath+"/"+mainDir+"/"
 	imports := strings.NewReplacer(`"`+guestParent, `"`+parent, `"`+clientParent, `"`+parent)
 
-	return fs.WalkDir(from, root, func(name string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() || strings.HasSuffix(name, "_test.go") {
+	sources, err := EmbeddedSources(from, root)
+	for name, text := range sources {
+		switch needed := optionalFiles[name]; {
+		case needed != "" && !g.IsStandard(needed):
+		case slices.Contains(runtimeFiles, name) && !g.settings.isSupported():
+			g.files[filepath.Join(dir, "guest/unsupported.go")] = g.settings.unsupportedFile()
+		default:
+			// A file can have only one build constraint, and LanguageVersion must be it.
+			text = strings.TrimPrefix(text, "//go:build wasip1\n\n")
+			g.files[filepath.Join(dir, name)] = []byte(LanguageVersion + imports.Replace(text))
+		}
+	}
+	return err
+}
+
+// EmbeddedSources returns the texts of the Go files below root by their paths, without tests. It reads those packages
+// of Lockstep that are copied into users' builds.
+func EmbeddedSources(from fs.FS, root string) (map[string]string, error) {
+	sources := map[string]string{}
+	return sources, fs.WalkDir(from, root, func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
 			return err
 		}
-		if path := optionalFiles[name]; path != "" && !g.IsStandard(path) {
-			return nil
-		}
-
-		if slices.Contains(runtimeFiles, name) && !g.settings.isSupported() {
-			g.files[filepath.Join(dir, "guest/unsupported.go")] = g.settings.unsupportedFile()
-			return nil
-		}
-
-		// A file can have only one build constraint, and LanguageVersion must be it.
 		text, err := fs.ReadFile(from, name)
-		text = bytes.TrimPrefix(text, []byte("//go:build wasip1\n\n"))
-		g.files[filepath.Join(dir, name)] = []byte(LanguageVersion + imports.Replace(string(text)))
+		sources[name] = string(text)
 		return err
 	})
 }

@@ -39,17 +39,13 @@ func machineFiles(modulePath, raft string) (map[string][]byte, error) {
 
 	files := map[string][]byte{}
 	for _, root := range roots {
-		err := fs.WalkDir(root.source, root.folder, func(name string, _ fs.DirEntry, err error) error {
-			if err != nil || path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
-				return err
-			}
-			text, err := fs.ReadFile(root.source, name)
-			copied := importDeclaration.ReplaceAllStringFunc(string(text), imports.Replace)
-			files[path.Join(native.MachineFolder, name)] = withGoVersion(copied)
-			return err
-		})
+		sources, err := gobuild.EmbeddedSources(root.source, root.folder)
 		if err != nil {
 			return nil, err
+		}
+		for name, text := range sources {
+			copied := importDeclaration.ReplaceAllStringFunc(text, imports.Replace)
+			files[path.Join(native.MachineFolder, name)] = withGoVersion(copied)
 		}
 	}
 	return files, nil
