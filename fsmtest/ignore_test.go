@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"io"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -69,6 +70,34 @@ func TestIgnore(t *testing.T) {
 			}
 		})
 	}
+}
+
+// gaugesMachine has many gauges, which are not in its snapshot. Restore also loses the total, by mistake.
+type gaugesMachine struct {
+	gauges [300]string
+	total  int
+}
+
+func (m *gaugesMachine) Apply(*raft.Log) any {
+	for i := range m.gauges {
+		m.gauges[i] = strconv.Itoa(m.total)
+	}
+	m.total++
+	return nil
+}
+
+func (m *gaugesMachine) Snapshot() (raft.FSMSnapshot, error) { return written(""), nil }
+
+func (m *gaugesMachine) Restore(io.ReadCloser) error {
+	*m = gaugesMachine{}
+	return nil
+}
+
+func TestManyIgnoredDifferencesHideNoOther(t *testing.T) {
+	t.Parallel()
+	heard := heardOf(t, fsmtest.Options{Ignore: []string{"gauges"},
+		New: func(testing.TB) raft.FSM { return &gaugesMachine{} }})
+	wantFailure(t, heard, "total:")
 }
 
 // lineMachine keeps its last command. Restore cuts it at a line break.

@@ -2,11 +2,13 @@ package image
 
 import "slices"
 
-// maxByPath bounds the differences that Differences lists.
-const maxByPath = 200
+// maxListedSteps bounds the sum of the lengths of the paths that Differences lists. Shared objects can have
+// exponentially many paths. The bound must be high, since the caller drops differences afterwards, and those must not
+// use it up.
+const maxListedSteps = 1 << 20
 
-// Differences lists the deepest paths at which a and b differ, at most maxByPath. It is like Distinct, for a caller
-// that accepts differences by their Path, so that one path cannot stand for another:
+// Differences lists the deepest paths at which a and b differ, up to maxListedSteps. It is like Distinct, for a
+// caller that accepts differences by their Path, so that one path cannot stand for another:
 //
 //   - Paths and Kinds have all their steps, and a Kind has no bound of its own.
 //   - A difference inside a shared object is listed at each path to it.

@@ -56,7 +56,7 @@ func TestDifferencesIsBounded(t *testing.T) {
 		}
 		return leaf
 	}
-	if got := len(pathsOf(ownRule(), diamonds(1), diamonds(2))); got != maxByPath {
+	if got := len(pathsOf(ownRule(), diamonds(1), diamonds(2))); got != maxListedSteps/60+1 {
 		t.Errorf("got %d paths", got)
 	}
 }

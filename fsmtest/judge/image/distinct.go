@@ -34,6 +34,8 @@ type differ struct {
 
 	// list is the result of Distinct and Differences.
 	list []Difference
+	// listedSteps is the sum of the lengths of the paths in list. Only Differences sets it.
+	listedSteps int
 	// found counts all differences, listed or not.
 	found int
 	// counts has the number of differences in each group. Only Distinct uses it.
@@ -76,7 +78,7 @@ func (d *differ) compare(at Difference) {
 		a != nil && b != nil && (a.Unread || b.Unread || isSameNumber(a, b)) {
 		return
 	}
-	if d.byPath && (at.InLevelDB || len(d.list) == maxByPath) {
+	if d.byPath && (at.InLevelDB || d.listedSteps >= maxListedSteps) {
 		return
 	}
 
@@ -191,6 +193,7 @@ func (d *differ) report(at Difference) {
 	if d.byPath {
 		at.Path = strings.Join(d.steps, "")
 		d.list = append(d.list, at)
+		d.listedSteps += len(d.steps)
 		return
 	}
 	if d.each != nil {
