@@ -138,6 +138,8 @@ func (s *search) samples() runner.Samples {
 // corpusEntry is a sequence in a worker's corpus. Its last step reached new coverage.
 type corpusEntry struct {
 	trace *sequence.Trace
+	// serial is the number of entries that the worker had added before this one.
+	serial int
 	// after is the saved state after the sequence. It is nil if the state was not saved, or was evicted.
 	after *runner.State
 	// beforeCall is the saved state before the sequence's last call. It is nil whenever after is.
@@ -163,6 +165,8 @@ func (w *worker) addEntry(all, own novelty) {
 	}
 
 	e := &corpusEntry{trace: w.Trace, novelty: all, userNovelty: own, seeded: w.seeding}
+	e.serial = w.addedEntries
+	w.addedEntries++
 	if w.generator.typed != nil {
 		e.variety = w.generator.typed.Variety(w.Calls)
 	}

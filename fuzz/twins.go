@@ -56,7 +56,7 @@ type twinCheck struct {
 	// queue has two stacks of corpus entries that are still to be checked. The second has the entries with new edges,
 	// and is emptied first.
 	queue [2][]*sequence.Trace
-	// queued is the number of corpus entries that have been put into queue.
+	// queued is the worker's addedEntries when queue was last filled.
 	queued int
 	// covered has the traces that need no check, since they end shortly before a checked trace ends. It is nil for the
 	// check of snapshots, which are tried at the end of an entry.
@@ -158,7 +158,7 @@ func (t *twinScheduler) afterSequence() error {
 
 		// Corpus entries come first. The sequence that has just ended is checked only if work is left after them.
 		for ended := t.w.Trace; c.spent < share && !t.w.done(); {
-			trace, isNew := c.next(t.w.corpus)
+			trace, isNew := c.next(t.w)
 			if trace == nil {
 				trace, ended = ended, nil
 			}
@@ -180,7 +180,7 @@ func (t *twinScheduler) finish() error {
 		limit := c.spent + max(c.spent/2, seedWork)
 		for first := c.spent == 0; !c.brief && c.spent < limit && !t.ended(); first = false {
 			// Even the shortest search checks something.
-			trace, isNew := c.next(t.w.corpus)
+			trace, isNew := c.next(t.w)
 			if trace == nil && !first {
 				break
 			}
@@ -202,13 +202,19 @@ func (t *twinScheduler) ended() bool {
 
 // next returns the newest corpus entry that was not checked yet, or nil. Entries with a new edge come first, and have
 // isNew set.
-func (c *twinCheck) next(corpus []*corpusEntry) (_ *sequence.Trace, isNew bool) {
-	for ; c.queued < len(corpus); c.queued++ {
-		e, urgent := corpus[c.queued], 0
-		if e.novelty == newEdge {
-			urgent = 1
+func (c *twinCheck) next(w *worker) (_ *sequence.Trace, isNew bool) {
+	// In a full corpus, a new entry may be at any index.
+	if c.queued < w.addedEntries {
+		for _, e := range w.corpus {
+			urgent := 0
+			if e.novelty == newEdge {
+				urgent = 1
+			}
+			if e.serial >= c.queued {
+				c.queue[urgent] = append(c.queue[urgent], e.trace)
+			}
 		}
-		c.queue[urgent] = append(c.queue[urgent], e.trace)
+		c.queued = w.addedEntries
 	}
 
 	for urgent := 1; urgent >= 0; urgent-- {

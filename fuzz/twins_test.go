@@ -103,3 +103,17 @@ func TestSecondEntryOfAMapIsRewarded(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEntryOfAFullCorpusIsChecked(t *testing.T) {
+	w := &worker{corpus: []*corpusEntry{{serial: 0}, {serial: 1}}, addedEntries: 2}
+	c := &twinCheck{queued: 2}
+
+	replacement := &corpusEntry{trace: new(sequence.Trace), serial: 2}
+	w.corpus[0], w.addedEntries = replacement, 3
+	if trace, _ := c.next(w); trace != replacement.trace {
+		t.Error("the new entry is not checked")
+	}
+	if trace, _ := c.next(w); trace != nil {
+		t.Error("an entry is checked twice")
+	}
+}

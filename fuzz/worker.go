@@ -46,6 +46,8 @@ type worker struct {
 	translator *jsonTranslator
 
 	corpus []*corpusEntry
+	// addedEntries counts the entries that were added to corpus, including those that others have replaced.
+	addedEntries int
 	// resumePoints has the saved states at which the strategy typedCalls resumes.
 	resumePoints resumePoints
 	// onNewEdge holds the functions that are called with each entry that has reached a new edge.
