@@ -120,7 +120,7 @@ func (w *walker) tryUntilSuccess(m *runner.Method, first *callDraft, blocked *hi
 
 		// While a method seldom succeeds, reaching its deepest check is the only progress to learn from.
 		atFrontier := t.failed && t.outcome.isFrontier() && t.outcome.hits < 500
-		d.record(g.valueGenerator, !t.failed && !d.hasTinyAmount() || atFrontier)
+		d.record(g.valueGenerator, (!t.failed && !d.hasTinyAmount()) || atFrontier)
 		advanced := best.call != nil && (!t.failed || t.outcome.isBeyond(best.outcome))
 		if best.call != nil {
 			best.outcome.passRate.add(advanced)

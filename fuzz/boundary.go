@@ -204,6 +204,6 @@ func (p *boundarySolver) passCheck(w *walker, t tryResult) (tryResult, error) {
 
 	// Success counts, and so does an error that needs more fuel, which comes from a later check.
 	culprit.record(g.valueGenerator, i, nil,
-		!next.failed && !next.call.hasTinyAmount() || next.outcome.fuel > t.outcome.fuel && next.failed)
+		(!next.failed && !next.call.hasTinyAmount()) || (next.outcome.fuel > t.outcome.fuel && next.failed))
 	return next, nil
 }

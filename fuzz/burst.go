@@ -156,7 +156,7 @@ func (b *bursts) generate(updates []*runner.Method) (err error) {
 
 	began, waits := b.Work, g.kindWeights[chooseWait]
 	for n := range g.LogUniform(minBurstSteps, maxBurstSteps) {
-		isLong := b.Work > began+maxBurstWork || n >= minBurstSteps && b.Work > began+usualBurstWork
+		isLong := b.Work > began+maxBurstWork || (n >= minBurstSteps && b.Work > began+usualBurstWork)
 		if err != nil || b.Stop != "" || isLong {
 			break
 		}

@@ -234,7 +234,7 @@ func repeatMoves(w *walker) error {
 // withUsersSwapped returns the call with the users a and b swapped as the caller, and optionally in the argument.
 func (d *callDraft) withUsersSwapped(a, b []byte, inArgument bool) *callDraft {
 	for i, c := range d.decisions {
-		if c.class != value.Principal || i > 0 && !inArgument {
+		if c.class != value.Principal || (i > 0 && !inArgument) {
 			continue
 		}
 		switch p := value.Contents(value.Principal, c.encoded); {

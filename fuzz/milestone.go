@@ -344,7 +344,7 @@ func (all *milestones) saveIfCloser(m *milestone, closeness float64) bool {
 	}
 
 	shorter := closeness == m.bestCloseness && w.history.len() < m.history.len()
-	if m.state != nil && closeness <= m.bestCloseness && !shorter || !all.saveState(m) {
+	if (m.state != nil && closeness <= m.bestCloseness && !shorter) || !all.saveState(m) {
 		return false
 	}
 	m.bestCloseness, m.shortened = closeness, m.shortened && shorter

@@ -97,11 +97,11 @@ func (s *search) newNativeWorker(index int, sources []*proposal.Source) (*native
 
 	// A native panic may be only a warning in the module, which still reproduces it.
 	w.Warn = func(f *runner.Counterexample) {
-		nw.reproduced = nw.reproduced || nw.replaying != nil && matchesNative(f, nw.replaying)
+		nw.reproduced = nw.reproduced || (nw.replaying != nil && matchesNative(f, nw.replaying))
 		w.noteWarning(f)
 	}
 	w.Ended = func() bool {
-		return w.sequenceEnded() || nw.reproduced || !nw.deadline.IsZero() && time.Now().After(nw.deadline)
+		return w.sequenceEnded() || nw.reproduced || (!nw.deadline.IsZero() && time.Now().After(nw.deadline))
 	}
 	return nw, nil
 }
@@ -182,7 +182,7 @@ func (nw *nativeWorker) confirm(job *proposal.Job, f wire.Failure) error {
 
 		// A different violation may have ended the sequence. That one is known now, and will not end the next replay.
 		switch {
-		case nw.done() || len(nw.found) > found && !matchesNative(nw.found[found].Counterexample, &f):
+		case nw.done() || (len(nw.found) > found && !matchesNative(nw.found[found].Counterexample, &f)):
 			return nil
 		case len(nw.found) > found || nw.reproduced:
 			job.Settle(f, true)
@@ -278,7 +278,7 @@ func (nw *nativeWorker) check(ctx context.Context, job *proposal.Job, calls []wi
 	complete = complete && !file.unreached && file.unrunnable == ""
 
 	hasOld := job.App.First != job.App.Last
-	if err != nil || !hasOld && nw.SkipsUpgrades(job.App) {
+	if err != nil || (!hasOld && nw.SkipsUpgrades(job.App)) {
 		return complete, err
 	}
 

@@ -56,7 +56,7 @@ func TestRefusedUpgrade(t *testing.T) {
 			want: verdict.Violation},
 	} {
 		r := searched(t, testConfig{Steps: 300, FailOn: c.failOn}, c.canister)
-		if r.Verdict != c.want || c.want == verdict.Held && !strings.Contains(r.Summary, warned) {
+		if r.Verdict != c.want || (c.want == verdict.Held && !strings.Contains(r.Summary, warned)) {
 			t.Errorf("%s: %s: %s; want %s", c.name, r.Verdict, r.Summary, c.want)
 		}
 		if c.want == verdict.Held && (len(r.Warnings) != 1 ||

@@ -15,7 +15,7 @@ type shortener struct {
 
 func (s *shortener) apply(w *walker, sc *stageContext) (bool, error) {
 	affordable := s.work < w.Work/shorteningDivisor
-	if sc.from.shortened || !sc.urgent && !affordable {
+	if sc.from.shortened || (!sc.urgent && !affordable) {
 		return false, nil
 	}
 	before := w.Work

@@ -159,7 +159,7 @@ func (w *worker) done() bool {
 
 // foundEnough reports whether the worker's violations end its search.
 func (w *worker) foundEnough() bool {
-	return len(w.found) >= maxFindings || len(w.found) > 0 && !w.search.options.KeepGoing
+	return len(w.found) >= maxFindings || (len(w.found) > 0 && !w.search.options.KeepGoing)
 }
 
 // sequenceEnded reports whether the current sequence must be cut short.

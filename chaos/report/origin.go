@@ -56,6 +56,6 @@ func OriginOf(planPath string) *Origin {
 		origin.Build = strings.TrimSpace(string(text))
 	}
 	v, err := ReadVerdict(dir)
-	origin.Failed = err != nil || v != nil && v.Judgement == verdict.Violation
+	origin.Failed = err != nil || (v != nil && v.Judgement == verdict.Violation)
 	return origin
 }

@@ -221,7 +221,7 @@ func (s *shrinker) newText(r Removal, step int, l Literal, replyOf func(int) Rep
 	// a text with a prefix if it has a source.
 	prefix := strings.TrimRight(l.Text, digits)
 	n, err := strconv.Atoi(l.Text[len(prefix):])
-	mayCount := l.MayBeCounter && err == nil && (prefix == "" || prefix != "-" && s.sources[l.Text] == nil)
+	mayCount := l.MayBeCounter && err == nil && (prefix == "" || (prefix != "-" && s.sources[l.Text] == nil))
 	if !mayCount || r.decrement == 0 || n < r.decrement {
 		return l.Text, ""
 	}

@@ -42,7 +42,7 @@ type answer struct {
 // the module that a already runs, no outstanding calls, and no focus on another problem.
 func (r *Runner) shouldKeepState(a *App) bool {
 	c := r.Named(a.Name)
-	if r.focus != nil && r.focus.Problem != sequence.ProblemState || r.ReleaseOf(c) != a.Last || c.Outstanding > 0 {
+	if (r.focus != nil && r.focus.Problem != sequence.ProblemState) || r.ReleaseOf(c) != a.Last || c.Outstanding > 0 {
 		return false
 	}
 

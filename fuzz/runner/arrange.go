@@ -134,7 +134,7 @@ func (f *Failure) Explains(other *Failure) bool {
 	}
 	isNew := func(symptom accept.Finding) bool {
 		return !slices.ContainsFunc(f.Findings, func(own accept.Finding) bool {
-			return own == symptom || crossesEngines && mayBeSameDefect(own, symptom)
+			return own == symptom || (crossesEngines && mayBeSameDefect(own, symptom))
 		})
 	}
 	return !slices.ContainsFunc(symptoms, isNew)

@@ -111,7 +111,7 @@ func (b *budget) run(i int, upgrade bool, do func(maxFuel uint64) (uint64, error
 		}
 
 		// The allowance was too small, and the execution has been undone.
-		if b.Work < *fullFuelAfter || upgrade && !b.RetryFullFuel {
+		if b.Work < *fullFuelAfter || (upgrade && !b.RetryFullFuel) {
 			b.Cut++
 			return ErrCutShort
 		}

@@ -140,7 +140,7 @@ func isFailureReply(reply []byte, parts []candid.Part) bool {
 	text := value.Contents(value.Text, reply[parts[1].Start:parts[1].End])
 	if !bytes.HasPrefix(text, []byte("{")) {
 		return string(text) == "false" ||
-			bytes.HasPrefix(text, []byte(`"`)) && isShortText(reply, parts[1], callresult.ErrorText)
+			(bytes.HasPrefix(text, []byte(`"`)) && isShortText(reply, parts[1], callresult.ErrorText))
 	}
 
 	var fields map[string]json.RawMessage

@@ -54,8 +54,8 @@ func (r *Runner) Entries(a *App, steps []sequence.Step, limit int) (entries []En
 
 		data, isKnown := m.entryData(s.Arg)
 		e := Entry{Data: data, At: now, IsGenerated: r.IsGenerated(s), IsUndone: s.Inert}
-		e.IsCommand = m.IsCommand() && !m.IsInvalid() ||
-			a.Last.takesUnknownCommands(m) && !r.isProbablyInvalid(m, s.Arg)
+		e.IsCommand = (m.IsCommand() && !m.IsInvalid()) ||
+			(a.Last.takesUnknownCommands(m) && !r.isProbablyInvalid(m, s.Arg))
 		for range min(max(s.Times, 1), limit-len(entries)) {
 			e.Index = index.Next()
 			if isKnown {

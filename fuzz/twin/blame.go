@@ -33,7 +33,7 @@ func (c *Checker) blame(d *difference) (hooks.Read, error) {
 		v, differs := d.variation, false
 		v.only = suspects[i].Site
 		note := func(e *difference) {
-			differs = differs || e.key == d.key || e.warning == d.warning && e.latent == nil && d.latent == nil
+			differs = differs || e.key == d.key || (e.warning == d.warning && e.latent == nil && d.latent == nil)
 		}
 		if err := c.checkVariation(r, v, note); err != nil {
 			return hooks.Read{}, err

@@ -349,7 +349,7 @@ func (c *Checker) report(d *difference) {
 
 // violated reports whether the running check has found a violation, after which it need not go on.
 func (c *Checker) violated() bool {
-	return c.reproducesFieldDiff && len(c.found) > 0 || slices.ContainsFunc(c.found, (*difference).endsCheck)
+	return (c.reproducesFieldDiff && len(c.found) > 0) || slices.ContainsFunc(c.found, (*difference).endsCheck)
 }
 
 const (

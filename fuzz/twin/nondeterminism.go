@@ -50,7 +50,7 @@ func (c *Checker) checkSources(r *run, only hooks.Source) error {
 	// The new part of a search's sequence is its end. So twins usually vary only the last Window calls, and leave
 	// initialization alone.
 	initial := r.initial.reads
-	whole := len(r.calls) <= Window || c.searchedSequences%wholeEvery == 1 && (!c.Deep || len(r.calls) <= usualSteps)
+	whole := len(r.calls) <= Window || (c.searchedSequences%wholeEvery == 1 && (!c.Deep || len(r.calls) <= usualSteps))
 	if c.searching && !whole {
 		r.window, initial = len(r.calls)-Window, reads{}
 	}
@@ -192,7 +192,7 @@ func (c *Checker) checkVariation(r *run, v variation, report func(*difference)) 
 func (c *Checker) checkClock(r *run, v variation, report func(*difference)) error {
 	isReordered := false
 	err := c.checkVariation(r, v, func(d *difference) {
-		isReordered = isReordered || d.latent != nil && d.latent.Shape == accept.Order
+		isReordered = isReordered || (d.latent != nil && d.latent.Shape == accept.Order)
 		report(d)
 	})
 	if !isReordered || c.violated() || err != nil {

@@ -171,7 +171,7 @@ func (t Totals) Add(c *Checker) {
 func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.Set[sequence.Problem]) {
 	// There is nothing to add without twins, or after a violation that is more than a field difference.
 	named := slices.ContainsFunc(failOn, sequence.Problem.NeedsTwins)
-	if !named && !target.Config.UsesTwins() || r.Verdict == verdict.Violation && len(r.Consequences()) > 0 {
+	if (!named && !target.Config.UsesTwins()) || (r.Verdict == verdict.Violation && len(r.Consequences()) > 0) {
 		return
 	}
 

@@ -22,7 +22,7 @@ func (p *place) link(from *place) *rate {
 		if p.nameGroup != nil && slices.Contains(p.nameGroup.sources, from) {
 			r.prior = sameKindPrior
 		}
-		p.hasIssuer = p.hasIssuer || r.prior == sameKindPrior && from.isResult
+		p.hasIssuer = p.hasIssuer || (r.prior == sameKindPrior && from.isResult)
 	}
 	return r
 }

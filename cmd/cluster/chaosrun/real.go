@@ -103,7 +103,7 @@ func (r *processes) run(j Job, execute func(real.Options) (real.ExactResult, err
 	if o.Twice = result.Twice; err != nil {
 		o.Verdict, o.Real = check.Failed(err), nil
 	}
-	if temporary && (!j.KeepFailed || o.Verdict.Judgement == verdict.Agreed && o.Differs == "") {
+	if temporary && (!j.KeepFailed || (o.Verdict.Judgement == verdict.Agreed && o.Differs == "")) {
 		o.Dir, o.Err = "", errors.Join(err, os.RemoveAll(j.Dir))
 	} else if err == nil {
 		o.Err = c.App.SaveCorpus(j.Dir)

@@ -257,7 +257,7 @@ func (g *generator) Observe(e fsmlog.Entry, o fsmprogram.Observation) {
 // it, as when it looks for the key that it is about to create.
 func (k *kind) hasDoneWork(o fsmprogram.Observation) bool {
 	k.hasCleanSuccess = k.hasCleanSuccess || !o.MetError
-	return !o.MetError || !k.hasCleanSuccess && k.tries > 8*firstTries
+	return !o.MetError || (!k.hasCleanSuccess && k.tries > 8*firstTries)
 }
 
 // position is the result of Position: the generator's knowledge of one log. Both lists are immutable.

@@ -168,7 +168,7 @@ func (x *Explorer) shouldWalk() bool {
 	case x.CountsWork:
 		return x.work < initialWork+workPerStep*x.steps
 	}
-	return x.credit > 0 || x.work < initialWork && x.credit > -maxCredit
+	return x.credit > 0 || (x.work < initialWork && x.credit > -maxCredit)
 }
 
 // AddCredit credits the walks with three times the duration of a log's checks, which started at began. While goals are

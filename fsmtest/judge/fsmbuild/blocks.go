@@ -232,7 +232,7 @@ func (d *divider) walk(root ast.Node, handlesError bool) {
 				d.walk(e, handlesError)
 			}
 			guard := hashSyntax(d.valueOf, n.List...)
-			d.addList(n.Colon+1, n.Body, guard, handlesError || len(n.List) == 1 && d.meansError(n.List[0], true))
+			d.addList(n.Colon+1, n.Body, guard, handlesError || (len(n.List) == 1 && d.meansError(n.List[0], true)))
 		case *ast.CommClause:
 			if n.Comm != nil { // it may send a function literal
 				d.walk(n.Comm, handlesError)

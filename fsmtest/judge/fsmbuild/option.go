@@ -103,7 +103,7 @@ func (s *serverAnalysis) settingAt(m mention) (_ optionSetting, ok bool) {
 // isOverriddenBy reports whether another setting may clear the option again, later and in the same configuration.
 func (setting optionSetting) isOverriddenBy(other optionSetting) bool {
 	_, isLiteral := other.config.(*ast.CompositeLit)
-	isEarlier := isLiteral || other.declaration() == setting.declaration() && other.name.Pos() < setting.name.Pos()
+	isEarlier := isLiteral || (other.declaration() == setting.declaration() && other.name.Pos() < setting.name.Pos())
 	clears := other.doubt == "" && other.value != "true"
 	return clears && !isEarlier &&
 		slices.ContainsFunc(setting.uses, func(v pathNode) bool { return v.expr == other.config })
@@ -204,7 +204,7 @@ func (s *serverAnalysis) followsReturn(setting optionSetting) (found bool) {
 				first, last = types.ExprString(n.Results[0]), types.ExprString(n.Results[len(n.Results)-1])
 			}
 			succeeds := last == config || last == "nil"
-			found = found || succeeds && n.End() < setting.name.Pos() && (callerHasIt || first == config)
+			found = found || (succeeds && n.End() < setting.name.Pos() && (callerHasIt || first == config))
 		}
 		return true
 	})

@@ -111,7 +111,7 @@ func (s *serverAnalysis) raftMethod(name string) *types.Func {
 func (s *serverAnalysis) mentionsOf(name string) (all []mention) {
 	byCost := func(a, b *treePackage) int { return cmp.Or(len(a.imports)-len(b.imports), cmp.Compare(a.path, b.path)) }
 	for _, p := range slices.SortedFunc(maps.Values(s.packages), byCost) {
-		mayUseRaft := s.raftDistance[p.path] > 0 && !p.isAuxiliary || slices.Contains(s.related, p.path)
+		mayUseRaft := (s.raftDistance[p.path] > 0 && !p.isAuxiliary) || slices.Contains(s.related, p.path)
 		for _, file := range p.files {
 			if !mayUseRaft || !bytes.Contains(file.text, []byte(name)) {
 				continue
@@ -133,7 +133,7 @@ func (s *serverAnalysis) doubtOf(m mention, findOwner func() owner) fsmprogram.D
 	if !slices.Contains(s.related, m.in.path) {
 		return fsmprogram.Elsewhere
 	}
-	if o := findOwner(); o&testedMachine != 0 || o != otherMachine && slices.Contains(s.nearest(), m.in.path) {
+	if o := findOwner(); o&testedMachine != 0 || (o != otherMachine && slices.Contains(s.nearest(), m.in.path)) {
 		return ""
 	}
 	return fsmprogram.OtherMachine

@@ -182,7 +182,7 @@ func (rn *runner) isolateIfUnlikeFirst(run *runResult) {
 // isolateIfSharing looks, in the first logs and then in every tenth, for state that earlier machines have left in the
 // process. Such state would hide what a snapshot loses. It reports whether it has therefore isolated the machines.
 func (rn *runner) isolateIfSharing() bool {
-	if rn.isolated || rn.logNumber > check.FirstLogs && rn.logNumber%10 != 0 {
+	if rn.isolated || (rn.logNumber > check.FirstLogs && rn.logNumber%10 != 0) {
 		return false
 	}
 	rn.isolateIfUnlikeFirst(rn.play(script{}, check.Uninterrupted))
@@ -237,7 +237,7 @@ func (rn *runner) emptySnapshot() *runResult {
 		return &runResult{}
 	}
 	run := rn.execute(settings{}, session.Open{}, session.FinalSnapshot{})
-	if rn.clearAbandoned() || run.failure != nil && !run.failure.HasReturned() {
+	if rn.clearAbandoned() || (run.failure != nil && !run.failure.HasReturned()) {
 		rn.emptySnapshotBreaks = true
 		return &runResult{}
 	}

@@ -61,7 +61,7 @@ func (r *runResult) extraStates() []session.State {
 
 // hasUnreadStorage reports whether a machine has data on disk that no image shows. Files beside a database are assumed
 // to belong to it, as those of pebble do.
-func hasUnreadStorage(s *image.Survey) bool { return s.Store || s.Files && !s.Database }
+func hasUnreadStorage(s *image.Survey) bool { return s.Store || (s.Files && !s.Database) }
 
 // noteUndecidedFailure makes the search undecided for a failure that the writes of properties may have caused, unless a
 // directive accepts the failure.

@@ -116,7 +116,7 @@ func (t *bTreeReader) read(node, parent *Image, depth int) (total int, ok bool) 
 		}
 		value, inRoot := resolve(node.Parts[i].Image), resolve(t.root.Parts[i].Image)
 		number := integer(value)
-		isConstant := value == inRoot || !value.is(unnormalized) && value.Sum == inRoot.Sum
+		isConstant := value == inRoot || (!value.is(unnormalized) && value.Sum == inRoot.Sum)
 		isParent := f.isLink && library.ParentName.MatchString(f.Name) // a Restore may leave them all nil
 		t.others[i] &= formulasOf(isConstant && !isParent,
 			f.isLink && (parent == nil || value == parent),

@@ -114,7 +114,7 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 	d.Scalar = areScalars && !d.inCollection
 
 	// A struct of the user's always sets Field. A library's named struct sets it only if no struct of the user's has.
-	if outer == nil || !outer.is(ownType) && (outer.owner == "" || d.isOwnField) {
+	if outer == nil || (!outer.is(ownType) && (outer.owner == "" || d.isOwnField)) {
 		return
 	}
 	d.isOwnField = outer.is(ownType)
@@ -132,7 +132,7 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 func isNil(m *Image) bool { return m != nil && m.Form == Leaf && m.Text == "nil" }
 
 // haveSameSum reports whether a and b are both nil, or have equal sums.
-func haveSameSum(a, b *Image) bool { return a == b || a != nil && b != nil && a.Sum == b.Sum }
+func haveSameSum(a, b *Image) bool { return a == b || (a != nil && b != nil && a.Sum == b.Sum) }
 
 // haveSameForm reports whether a and b are records, lists or tables of the same form and dynamic type, so that their
 // parts correspond.

@@ -75,7 +75,7 @@ type visit struct {
 func (d *differ) compare(at Difference) {
 	a, b := at.Before, at.After
 	if haveSameSum(a, b) || lacksOptional(a, b) ||
-		a != nil && b != nil && (a.Unread || b.Unread || isSameNumber(a, b)) {
+		(a != nil && b != nil && (a.Unread || b.Unread || isSameNumber(a, b))) {
 		return
 	}
 	if d.byPath && (at.InLevelDB || d.listedSteps >= maxListedSteps) {

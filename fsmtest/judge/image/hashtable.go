@@ -18,7 +18,7 @@ func (n *normalizer) appendHashEntries(entries []Part, m *Image, seen map[*Image
 	}
 
 	// A leaf, a value in an interface, or a record from a custom reader is an entry as a whole.
-	if m.Form <= Quoted || m.typ != "" || m.Form == Record && m.info == nil {
+	if m.Form <= Quoted || m.typ != "" || (m.Form == Record && m.info == nil) {
 		return append(entries, Part{Image: n.rewrite(m)})
 	}
 	seen[m] = true

@@ -76,7 +76,7 @@ func (r *compiledRule) findShape(info *typeInfo, t reflect.Type) {
 		f := &info.fields[i]
 		number := isNumber(f.Type)
 		isLevel := number && library.LevelName.MatchString(f.Name)
-		balances := info.isNode && (isLevel || number && library.ShapeName.MatchString(f.Name))
+		balances := info.isNode && (isLevel || (number && library.ShapeName.MatchString(f.Name)))
 
 		switch {
 		case f.role != dataRole:
@@ -97,7 +97,7 @@ func (r *compiledRule) findShape(info *typeInfo, t reflect.Type) {
 		case hasSeed && isList(f.Type) && !isNumber(f.Type.Elem()) && f.Type.Elem().Kind() != reflect.String:
 			f.role = bucketsRole // if the list is no buckets, a difference in its order is missed
 		}
-		info.hasLayout = info.hasLayout || f.role != dataRole && f.role != indexRole
+		info.hasLayout = info.hasLayout || (f.role != dataRole && f.role != indexRole)
 	}
 }
 

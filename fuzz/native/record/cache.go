@@ -124,7 +124,7 @@ func (s *Suite) load() (*cachedRecording, bool) {
 // save stores k, unless a concurrent command has stored a recording that is complete or cold while k is not. A race
 // between two commands only costs time.
 func (s *Suite) save(k *cachedRecording) {
-	if other, _ := s.read(s.key); other.IsComplete && !k.IsComplete || other.IsCold && !k.IsCold {
+	if other, _ := s.read(s.key); (other.IsComplete && !k.IsComplete) || (other.IsCold && !k.IsCold) {
 		return
 	}
 	var data bytes.Buffer

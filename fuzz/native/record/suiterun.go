@@ -114,7 +114,7 @@ func (r *suiteRun) complete() {
 
 		// A late test that has run but failed stays late: a bug may fail all tests at once, so that they seem to fit.
 		t := r.cached.Tests[name]
-		t.IsLate = !ran || t.IsLate && o.problem != ""
+		t.IsLate = !ran || (t.IsLate && o.problem != "")
 		if t.Status == statusInLimits {
 			t.Status = statusBeyondLimits
 		}
@@ -130,7 +130,7 @@ func (r *suiteRun) complete() {
 	r.cached.IsComplete = hasEntries || len(failed) == 0
 
 	// Despite a concurrent search, the recording equals a cold one if all tests have passed without the extra time.
-	isUnaffected := r.grace == 0 || !hasProblems && time.Since(r.began) <= maxTestingTime
+	isUnaffected := r.grace == 0 || (!hasProblems && time.Since(r.began) <= maxTestingTime)
 	r.cached.IsCold = r.cached.IsComplete && isUnaffected
 }
 
@@ -158,7 +158,7 @@ func (r *suiteRun) runWithRetries(ctx context.Context, names []string) error {
 		// second run, one at a time.
 		again := r.filter(names, func(name string, o outcome) bool {
 			isNewFailure := o.problem != "" && !o.needsCopy && r.searchMayDisturb(name)
-			return isNewFailure || o.portInUse && r.Jobs > 1
+			return isNewFailure || (o.portInUse && r.Jobs > 1)
 		})
 		r.budget.deadline = r.budget.deadline.Add(serverTestTimeout)
 		if err := r.runAll(ctx, again, 1, inCopy); err != nil {

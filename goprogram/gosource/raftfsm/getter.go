@@ -74,5 +74,5 @@ func readsMetric(fn *types.Func) bool {
 	}
 	isNumberOrText := gotypes.Is[*types.Basic](results.At(0).Type())
 	return path == "runtime" || strings.HasSuffix(path, "metrics") ||
-		library.Of(path).Is(library.Metrics) && isNumberOrText
+		(library.Of(path).Is(library.Metrics) && isNumberOrText)
 }

@@ -48,7 +48,7 @@ func (r *rejectionFinder) scan(code []ast.Stmt) {
 		switch {
 		case isIf && r.rejects(test, mayHaveWritten):
 			r.found = append(r.found, test.Body.List[0])
-			mayHaveWritten = mayHaveWritten || test.Init != nil && !r.writesNoState(test.Init)
+			mayHaveWritten = mayHaveWritten || (test.Init != nil && !r.writesNoState(test.Init))
 			continue
 		case r.onlyReturnsError([]ast.Stmt{statement}):
 			r.found = append(r.found, statement)

@@ -146,8 +146,8 @@ func (p *codePartition) isServerField(path []*types.Var) bool {
 	}
 
 	// A struct of options may be set as a whole.
-	isSet := p.serverSets(field) || field.Exported() && !isCollection(field) &&
-		slices.ContainsFunc(path, func(f *types.Var) bool { return p.serverSets(f) })
+	isSet := p.serverSets(field) || (field.Exported() && !isCollection(field) &&
+		slices.ContainsFunc(path, func(f *types.Var) bool { return p.serverSets(f) }))
 	return isSet && !slices.ContainsFunc(p.raftMethods, func(method region) bool { return p.clears(method, path) })
 }
 

@@ -199,7 +199,7 @@ func (f *funcAnalysis) recordEffect(effect Effect, o pointsToSet, certainty Cert
 		if _, isGlobal := loc.value.(*ssa.Global); isGlobal {
 			c.location = location{}
 		}
-		if f.isOwn(c.location) || c.value == nil && effect != Escapes {
+		if f.isOwn(c.location) || (c.value == nil && effect != Escapes) {
 			f.visible[c] = max(f.visible[c], answer)
 		}
 	}

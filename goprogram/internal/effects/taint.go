@@ -74,7 +74,7 @@ func (t *Tracker) propagate(input taint) []taint {
 // add taints v with the path and the kind of f. An error is never tainted, and a bool only by a comparison.
 func (p *propagation) add(v ssa.Value, f taint) {
 	isBool := gotypes.IsBasicWith(v.Type(), types.IsBoolean)
-	if v.Referrers() == nil || gotypes.IsError(v.Type()) || isBool && f.kind != compared {
+	if v.Referrers() == nil || gotypes.IsError(v.Type()) || (isBool && f.kind != compared) {
 		return
 	}
 

@@ -90,7 +90,7 @@ func (b shapeBuilder) msgpackFields(s *types.Struct, p *inputPath) (fields []com
 		for _, embedded := range m.path[:len(m.path)-1] {
 			isAbsent = isAbsent || !inner.descend(pointee(embedded.Type()))
 		}
-		if isAbsent || !inner.readsAll && !b.facts.accessed[at] {
+		if isAbsent || (!inner.readsAll && !b.facts.accessed[at]) {
 			continue
 		}
 

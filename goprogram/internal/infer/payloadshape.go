@@ -63,7 +63,7 @@ func (b shapeBuilder) shapeFromUses(t types.Type, p *inputPath) (_ *command.Shap
 
 	// The value is needed if it is decoded again, if an assertion would panic without it, or if it holds the kind.
 	isNeeded := len(decoded) > 0 || b.facts.mayPanic[p] || b.bindsBelow(p)
-	isOptional = b.isPresenceTested(p) || !isNeeded && !slices.ContainsFunc(uses, hasRequiredMember)
+	isOptional = b.isPresenceTested(p) || (!isNeeded && !slices.ContainsFunc(uses, hasRequiredMember))
 
 	// A program that tests for some types may keep a value of any other.
 	hasString := slices.ContainsFunc(b.facts.asserted[p], func(view *inputPath) bool { return isBytes(view.typ) })

@@ -140,7 +140,7 @@ func (b *shapeBuilder) descend(t types.Type) bool {
 
 	same := func(outer types.Type) bool { return types.Identical(outer, t) }
 	nesting := len(b.outer) - len(slices.DeleteFunc(slices.Clone(b.outer), same))
-	if nesting >= maxNesting || nesting > 0 && *b.budget < maxShapes/2 || *b.budget < 0 {
+	if nesting >= maxNesting || (nesting > 0 && *b.budget < maxShapes/2) || *b.budget < 0 {
 		return false
 	}
 	b.outer = append(slices.Clip(b.outer), t)

@@ -126,7 +126,7 @@ func (c *insertionOrderChecker) mayBeSlice(e ast.Expr) bool {
 // and mayBeSlice can both hold.
 func (c *insertionOrderChecker) mayBeItem(e *ast.IndexExpr) bool {
 	inMap := gotypes.Is[*types.Map](c.Info.TypeOf(e.X))
-	return !c.mayBeSlice(e) || !inMap && sortableIn(c.Info.TypeOf(e)) == nil
+	return !c.mayBeSlice(e) || (!inMap && sortableIn(c.Info.TypeOf(e)) == nil)
 }
 
 // allowsAssignment checks an assignment of right to left, in which e is one of the targets or one of the values.
@@ -153,7 +153,7 @@ func (c *insertionOrderChecker) allowsItemUse(e *ast.IndexExpr) bool {
 func (c *insertionOrderChecker) bisects(n ast.Node) bool {
 	switch n := n.(type) {
 	case *ast.BinaryExpr:
-		return n.Op == token.SHR || n.Op == token.QUO && types.ExprString(n.Y) == "2"
+		return n.Op == token.SHR || (n.Op == token.QUO && types.ExprString(n.Y) == "2")
 	case *ast.CallExpr:
 		return c.CalleeName(n) == "sort.Search" || c.CalleeName(n) == "sort.Find"
 	}
@@ -172,7 +172,7 @@ var (
 // allowsArgument checks what a call does with its i-th argument.
 func (c *insertionOrderChecker) allowsArgument(call *ast.CallExpr, i int) bool {
 	switch name := c.CalleeName(call); {
-	case ignoresOrder.MatchString(name), i == 1 && (name == "copy" || name == "append" && call.Ellipsis.IsValid()):
+	case ignoresOrder.MatchString(name), i == 1 && (name == "copy" || (name == "append" && call.Ellipsis.IsValid())):
 		return true
 	case i == 0 && keepsOrder.MatchString(name), c.Info.Types[call.Fun].IsType():
 		return c.allowsUse(call)
@@ -206,7 +206,7 @@ func (c *insertionOrderChecker) allowsStored(e ast.Expr, target *types.Var) bool
 
 	// A parameter may hold a slice that its caller has sorted.
 	v := c.rootVariable(e)
-	return c.Info.Types[e].IsNil() || v != nil && (v == target || !c.isFromCaller(v) && c.allowsVariable(v))
+	return c.Info.Types[e].IsNil() || (v != nil && (v == target || (!c.isFromCaller(v) && c.allowsVariable(v))))
 }
 
 // allowsAppend checks the new items of an append. Several items at once, or the items of a loop, may have been sorted
@@ -254,7 +254,7 @@ func mayInsert(call *ast.CallExpr) bool {
 // isFromCaller reports whether v is a receiver, or a parameter for which the program itself may pass a value.
 func (c *insertionOrderChecker) isFromCaller(v *types.Var) bool {
 	isForClients := func(id *ast.Ident) bool { return c.isOnlyForClients(id) }
-	return v.Kind() == types.RecvVar || v.Kind() == types.ParamVar && !every(c.mentions(v), isForClients)
+	return v.Kind() == types.RecvVar || (v.Kind() == types.ParamVar && !every(c.mentions(v), isForClients))
 }
 
 // isOnlyForClients reports whether n is in an update or query that the program itself does not call. Its arguments and

@@ -100,7 +100,7 @@ func (r *variableChecker) isDeterministic(d *digester, writes possibleWrites, ca
 		for _, o := range r.Uses(n) {
 			v, ok := o.(*types.Var)
 			isCaptured := ok && isLocal(v) && !gosource.Has(n, v.Pos())
-			if isCaptured || ok && !effects.IsImmutable(v.Type()) && writes.mayChangeIn(v, constructor) {
+			if isCaptured || (ok && !effects.IsImmutable(v.Type()) && writes.mayChangeIn(v, constructor)) {
 				return false
 			}
 		}

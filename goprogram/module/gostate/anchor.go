@@ -102,7 +102,7 @@ func (s *State) isBaseline(at uint64) bool {
 		for i := range uint64(3) {
 			slice := baseline + i*3*wordSize
 			data, length, capacity := s.mem.word(slice), s.mem.word(slice+wordSize), s.mem.word(slice+2*wordSize)
-			if s.mem.check(data, capacity, 1); length > capacity || data == 0 && capacity > 0 {
+			if s.mem.check(data, capacity, 1); length > capacity || (data == 0 && capacity > 0) {
 				fail("no slice")
 			}
 		}

@@ -75,7 +75,7 @@ func (r *declarationReader) isOwn(t *goType) bool {
 	// A module of release 0.5.0 does not list the user's packages, so the new version's list counts. So does the old
 	// module's last package, which is the built one, and may have moved since.
 	packages := r.program.packages
-	return slices.Contains(r.upgradeTo.own, path) || len(packages) > 0 && path == packages[len(packages)-1]
+	return slices.Contains(r.upgradeTo.own, path) || (len(packages) > 0 && path == packages[len(packages)-1])
 }
 
 // declarationsOf returns the losses that are declared for t. The directives come from the new version.

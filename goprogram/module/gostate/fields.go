@@ -82,7 +82,7 @@ func (r *typeReader) anyField(t *goType, depth int, matches func(structField) bo
 	return slices.ContainsFunc(t.fields, func(f structField) bool {
 		field := r.typeAt(f.typeAt)
 		direct := field.kind == reflect.Struct || field.kind == reflect.Pointer
-		return matches(f) || depth > 0 && direct && r.anyField(field, depth-1, matches)
+		return matches(f) || (depth > 0 && direct && r.anyField(field, depth-1, matches))
 	})
 }
 

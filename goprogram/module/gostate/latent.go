@@ -60,7 +60,7 @@ func (c *comparison) addLatent(l Latent, before, after *view) {
 
 // classify returns Latent.Shape and Latent.GeneralShape for two values.
 func (c *comparison) classify(before, after *view) (shape, wider accept.Shapes) {
-	isAbsent := func(w *view) bool { return w == nil || w.form == leafForm && w.text == "nil" }
+	isAbsent := func(w *view) bool { return w == nil || (w.form == leafForm && w.text == "nil") }
 	old, now := c.a.views.contentOf(before, 0), c.b.views.contentOf(after, 0)
 
 	switch {
@@ -72,7 +72,7 @@ func (c *comparison) classify(before, after *view) (shape, wider accept.Shapes) 
 		wider = accept.Changed
 	}
 
-	if isAbsent(before) && now == emptyCollection || isAbsent(after) && old == emptyCollection {
+	if (isAbsent(before) && now == emptyCollection) || (isAbsent(after) && old == emptyCollection) {
 		return accept.Empty, wider
 	}
 	return wider, wider
@@ -120,7 +120,7 @@ func (vw *viewer) contentOf(w *view, depth int) (most content) {
 	}
 	for _, elem := range w.each {
 		inner := vw.contentOf(new(vw.view(elem)), depth+1)
-		if inner == hasData || inner == zeroValue && !is(reflect.Array) {
+		if inner == hasData || (inner == zeroValue && !is(reflect.Array)) {
 			return hasData
 		}
 		most = max(most, inner)

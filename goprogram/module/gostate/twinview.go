@@ -40,7 +40,7 @@ func (tv *twinViewer) twinView(v value) view {
 		tv.exposeHeap(w.fields, h)
 	}
 	w.fields = slices.DeleteFunc(w.fields, func(f namedValue) bool {
-		return !tv.rules.WithLocal && tv.shapes.isLocal(v.t, f.name) || isBookkeeping(v.t, f.name) ||
+		return (!tv.rules.WithLocal && tv.shapes.isLocal(v.t, f.name)) || isBookkeeping(v.t, f.name) ||
 			slices.Contains(tv.rules.Ignored, Member{v.t.at, f.name})
 	})
 	if tv.rules.elementsOnly {
@@ -111,7 +111,7 @@ func (tv *twinViewer) removeLayout(v value, w *view) {
 // name is not compared either.
 func isBookkeeping(t *goType, field string) bool {
 	return strings.HasSuffix(field, "X_sizecache") || // gogo/protobuf, and golang/protobuf before 1.4
-		t.pkg == "github.com/tidwall/btree" && (field == "isoid" || field == "cow")
+		(t.pkg == "github.com/tidwall/btree" && (field == "isoid" || field == "cow"))
 }
 
 // isLocal reports whether a //lockstep:local excuses a field of t.

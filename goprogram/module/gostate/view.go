@@ -252,7 +252,7 @@ func (vw *viewer) structView(v value) view {
 	for _, f := range v.t.fields {
 		field := value{vw.types.typeAt(f.typeAt), v.at + f.offset}
 		isMessage = isMessage || isMessageState(field.t)
-		internal := isMessage && vw.isMessageInternal(f.name, field) || vw.isDefaultCost(v.t, f.name, field)
+		internal := (isMessage && vw.isMessageInternal(f.name, field)) || vw.isDefaultCost(v.t, f.name, field)
 		if f.name != "_" && !isMessageState(field.t) && !internal {
 			w.fields = append(w.fields, namedValue{f.name, field})
 		}

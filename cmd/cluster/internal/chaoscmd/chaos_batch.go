@@ -182,7 +182,7 @@ func (o *chaosCommand) addRun(b *batch, r chaosRun) (err error) {
 	}
 	b.recordRun(&r)
 	o.junit.Add(r.junitCase(&o.junit, fmt.Sprintf("seed %d", seed)))
-	isNotable := r.Verdict.Judgement != verdict.Agreed || r.Differs != "" || r.Traced && r.Inexact != ""
+	isNotable := r.Verdict.Judgement != verdict.Agreed || r.Differs != "" || (r.Traced && r.Inexact != "")
 	if !b.long() || isNotable || b.out.json {
 		b.out.line(seed, r)
 	}

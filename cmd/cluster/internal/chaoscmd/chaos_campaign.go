@@ -47,7 +47,7 @@ func (r *chaosRun) cause() string {
 		return "the run could not be executed"
 	case v.Judgement == verdict.Violation:
 		return r.violationCause()
-	case v.Judgement == verdict.Agreed || v.Untested && r.Differs == "":
+	case v.Judgement == verdict.Agreed || (v.Untested && r.Differs == ""):
 		return ""
 	case v.Untested:
 		return campaign.Unrepeatable

@@ -80,7 +80,7 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 // coverageText returns the lines that say how far a search has got.
 func coverageText(r *runner.Result) (text string) {
 	// Only the search's own steps count towards coverage. A recorded sequence may fail before the first of them.
-	if r.Verdict == verdict.Violation && (r.Steps == 0 || r.WithoutModule && !r.HasFullCounts()) {
+	if r.Verdict == verdict.Violation && (r.Steps == 0 || (r.WithoutModule && !r.HasFullCounts())) {
 		return ""
 	}
 

@@ -127,7 +127,7 @@ func (f *File) Close(status verdict.Verdict, message string) error {
 		return nil
 	}
 	status = statusOf(status)
-	if message == "" && (f.counts[status] > 0 || status == verdict.Passed && f.counts[verdict.Skipped] > 0) {
+	if message == "" && (f.counts[status] > 0 || (status == verdict.Passed && f.counts[verdict.Skipped] > 0)) {
 		return f.save()
 	}
 	if message == "" {

@@ -48,7 +48,7 @@ func (s *search) findLinks(tests [][]*step) {
 		for _, from := range p.sources {
 			from.linkShare /= uses
 			// Small numbers are often equal by chance, so only a steady link counts.
-			p.isIssued = p.isIssued || p.Kind == wire.Integer && e.inReply[link{p, from.from}] >= 0.9*uses
+			p.isIssued = p.isIssued || (p.Kind == wire.Integer && e.inReply[link{p, from.from}] >= 0.9*uses)
 		}
 	}
 

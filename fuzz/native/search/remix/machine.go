@@ -177,7 +177,7 @@ func (m *machine) call(c *step) bool {
 	m.message = c.method.args.encode(append(m.message[:0], c.method.Header...), c.arg)
 	logged := wire.Call{Method: c.method.Name, Arg: m.message[len(c.method.Header):], Verbatim: c.verbatim,
 		Fixed: c.fixed, Failed: true}
-	if m.failure != nil || len(logged.Arg) > wire.MaxMessageBytes || m.KeepsEnums && c.violatesEnum() {
+	if m.failure != nil || len(logged.Arg) > wire.MaxMessageBytes || (m.KeepsEnums && c.violatesEnum()) {
 		return false
 	}
 	message := m.message

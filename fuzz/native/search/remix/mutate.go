@@ -42,7 +42,7 @@ func (v *mutation) argument() value {
 		}
 		// From scratch, empty lists and options are mostly filled. Otherwise a shape changes half as often as a scalar.
 		if v.reshapes < maxReshapes &&
-			(v.isFromScratch() && len(x.parts) == 0 && v.percent(80) || v.percent(v.swarm.mutatePercent/2)) {
+			((v.isFromScratch() && len(x.parts) == 0 && v.percent(80)) || v.percent(v.swarm.mutatePercent/2)) {
 			v.reshapes++
 			return v.mutateCompound(p, x)
 		}
@@ -61,7 +61,7 @@ func (v *mutation) mutateScalar(p *place, x value) value {
 		if c.from.scalar != x.scalar || c.place.Kind != p.Kind {
 			continue
 		}
-		if c.place == p && v.percent(90) || p.Kind != wire.Integer && v.percent(50) {
+		if (c.place == p && v.percent(90)) || (p.Kind != wire.Integer && v.percent(50)) {
 			return c.to
 		}
 	}
@@ -96,7 +96,7 @@ func (v *mutation) chooseScalar(p *place, x value) value {
 	// Mostly use a known value: x, or one that an earlier call had. An issued value nearly always comes from a call.
 	if !v.percent(v.mutatePercentOf(p, x)) {
 		v.rates = append(v.rates, &p.keptRate)
-		if !x.isZero() && (v.percent(v.swarm.reusePercent) || p.isIssued && v.percent(90)) {
+		if !x.isZero() && (v.percent(v.swarm.reusePercent) || (p.isIssued && v.percent(90))) {
 			return v.reusedValue(p, x)
 		}
 		return x
@@ -153,7 +153,7 @@ func (v *mutation) reusedValue(p *place, x value) value {
 		} else if p.isIssued {
 			weight += 0.05
 		}
-		if weight == 0 || !from.usesExamples && len(from.from.observed) == 0 {
+		if weight == 0 || (!from.usesExamples && len(from.from.observed) == 0) {
 			continue
 		}
 
@@ -190,7 +190,7 @@ func (v *mutation) takeFrom(p *place, from *source) value {
 	if v.anchorPlace != nil && v.anchorPlace != p && v.anchor.place != from.from && v.percent(70) {
 		stale := v.percent(20)
 		for _, g := range slices.Backward(observed) {
-			isRelated := g.group == v.anchor.group || !stale && v.pool.mentions(g.group, v.anchor)
+			isRelated := g.group == v.anchor.group || (!stale && v.pool.mentions(g.group, v.anchor))
 			if isRelated && (p.Kind == wire.Integer || g.scalar != v.anchor.scalar) {
 				f = g
 				break

@@ -71,7 +71,7 @@ type placedValue struct {
 func (f *valuePool) add(p *place, v value, listed *[]placedValue) {
 	inReply := listed != nil
 	if p.isScalar() {
-		if p.Kind == wire.Bool || p.Kind != wire.Integer && v.isZero() {
+		if p.Kind == wire.Bool || (p.Kind != wire.Integer && v.isZero()) {
 			return
 		}
 		added := observation{scalar: v.scalar, place: p, origin: v.origin, group: len(f.groupStarts) - 1}

@@ -92,7 +92,7 @@ func (s *search) replayPrefix(steps []*step) {
 		if !old.verbatim {
 			generated++
 		}
-		if s.isOver() || len(s.trace) > maxReplayedSteps && generated > maxReplayedSteps {
+		if s.isOver() || (len(s.trace) > maxReplayedSteps && generated > maxReplayedSteps) {
 			return
 		}
 
@@ -129,9 +129,9 @@ func (s *search) template(m *method) *step {
 	switch {
 	case len(m.succeeded) > 0 && s.percent(15):
 		return pick(s.random, m.succeeded...)
-	case len(m.promising) > 0 && (s.percent(25) || !tested && s.percent(70)):
+	case len(m.promising) > 0 && (s.percent(25) || (!tested && s.percent(70))):
 		return m.promising[max(s.IntN(len(m.promising)), s.IntN(len(m.promising)))] // later ones more often
-	case len(m.refusedExamples) > 0 && (s.percent(15) || !tested && s.percent(50)):
+	case len(m.refusedExamples) > 0 && (s.percent(15) || (!tested && s.percent(50))):
 		return pick(s.random, m.refusedExamples...)
 	case tested:
 		return pick(s.random, m.examples...)
@@ -171,7 +171,7 @@ func (s *search) tryMutation(old *step) bool {
 	if n == firstSuccess {
 		m.promising = nil
 	}
-	isProgress := c.ok && n > nothingNew || m.generatedRate.successes == 0 && n == newBlock
+	isProgress := (c.ok && n > nothingNew) || (m.generatedRate.successes == 0 && n == newBlock)
 	if isProgress && len(m.promising) < maxExamples {
 		m.promising = append(m.promising, c)
 	}
