@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -173,8 +174,9 @@ func checkpointTrouble(v Verdict) string {
 		if r.CheckpointsFailed == 0 && r.CheckpointFailure == "" {
 			continue
 		}
-		fmt.Fprintf(&b, " CHECKPOINTS FAILED: %s could not take %s", r.Name,
-			display.Inflect(max(1, r.CheckpointsFailed), "checkpoint that was due", "checkpoints that were due"))
+		n := max(1, r.CheckpointsFailed)
+		fmt.Fprintf(&b, " CHECKPOINTS FAILED: %s could not take %s that %s due", r.Name,
+			display.Count(n, "checkpoint"), plural.Word(n, "was", "were"))
 		if r.CheckpointFailure != "" {
 			fmt.Fprintf(&b, ", and its log grows until it can: %s", strings.TrimSuffix(r.CheckpointFailure, "."))
 		}
@@ -279,7 +281,8 @@ func agreement(v Verdict, underWay uint64) string {
 		b.WriteString(")")
 	}
 	if underWay > 0 {
-		fmt.Fprintf(&b, "; %s still under way", display.Inflect(underWay, "later round was", "later rounds were"))
+		fmt.Fprintf(&b, "; %s %s still under way", display.Count(underWay, "later round"),
+			plural.Word(underWay, "was", "were"))
 	}
 	last := slices.MinFunc(v.Replicas, func(a, b ReplicaVerdict) int { return cmp.Compare(a.Round, b.Round) })
 	fmt.Fprintf(&b, "; last round %d, root %s.", last.Round, last.Root)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/clustertest/internal/trace"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 // slowCall is the time from which a call's line says when it was sent.
@@ -40,7 +40,7 @@ func (x *exchange) line(now time.Time) trace.Line {
 		remarks = append(remarks, "sent at "+seconds(x.sent))
 	}
 	if x.attempts > 1 {
-		remarks = append(remarks, display.Plural(x.attempts, "attempt"))
+		remarks = append(remarks, plural.Of(x.attempts, "attempt"))
 	}
 
 	switch {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/outage"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 // maxUnknownHosts bounds the unknown hosts that are remembered.
@@ -68,7 +68,7 @@ func (t *serviceTotals) lines(expected []outage.Kind) (lines []string) {
 			missing = append(missing, string(kind))
 		}
 	}
-	text := display.Plural(t.answered, "answered request") + "; outages: " + cmp.Or(strings.Join(struck, ", "), "none")
+	text := plural.Of(t.answered, "answered request") + "; outages: " + cmp.Or(strings.Join(struck, ", "), "none")
 	if len(struck) > 0 && len(missing) > 0 {
 		text += "; none of " + strings.Join(missing, ", ")
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 // layerTotals sums up the runs of a layer that have not failed.
@@ -39,14 +39,14 @@ func (ts *tester) concludeLayer(layer Layer, sum *layerTotals) error {
 	noEffect := sum.harmless == sum.runs
 	switch {
 	case !sum.tested:
-		return fmt.Errorf("nothing was tested in %s on the layer %s: %s", display.Plural(sum.runs, "run"), layer,
+		return fmt.Errorf("nothing was tested in %s on the layer %s: %s", plural.Of(sum.runs, "run"), layer,
 			sum.untested)
 	case noEffect && ts.needs.has(needScript):
 		return errors.New("nothing was tested: no scripted fault had an effect")
 	case noEffect:
 		ts.logf("no fault had an effect on a simulated cluster; more seeds or a longer test would meet one")
 	}
-	ts.logf("%s: %s, %s", layer, display.Plural(sum.runs, "run"), display.Plural(sum.answered, "answered call"))
+	ts.logf("%s: %s, %s", layer, plural.Of(sum.runs, "run"), plural.Of(sum.answered, "answered call"))
 	expected := ts.options.outageKinds()
 	if ts.needs.has(needScript) {
 		expected = nil
@@ -58,9 +58,9 @@ func (ts *tester) concludeLayer(layer Layer, sum *layerTotals) error {
 	switch {
 	case layer == NoRaft && ts.excused > 0:
 		ts.logf("%s: %s failed only after a pause; set Options.StrictPauses to fail the test for that", layer,
-			display.Plural(ts.excused, "run"))
+			plural.Of(ts.excused, "run"))
 	case sum.pauses > 0:
-		ts.logf("%s: %s of durations in the source", layer, display.Plural(sum.pauses, "pause"))
+		ts.logf("%s: %s of durations in the source", layer, plural.Of(sum.pauses, "pause"))
 	case sum.duePauses > 0:
 		ts.logf("no run had a pause, so timeouts of up to %v may be untested: a pause needs all clients to wait in "+
 			"Loop, and no other goroutine of the test. Set Options.Duration for longer runs", slices.Max(ts.pauseLengths))

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 // checkWatches is the name that package check has for the judge of watches.
@@ -28,7 +28,7 @@ func watchLines(t history.WatchTotals) (lines []string) {
 	if t.Judged+t.Skipped == 0 {
 		return nil
 	}
-	text := display.Plural(t.Judged, "poll") + " of watches judged"
+	text := plural.Of(t.Judged, "poll") + " of watches judged"
 	if t.Skipped > 0 {
 		text += fmt.Sprintf("; %d more were not, since %s", t.Skipped, history.WatchSkipReasons)
 	}

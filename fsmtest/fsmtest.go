@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 // Options describes the state machine under test and its commands. Command is required, and so is New or Open.
@@ -139,13 +139,13 @@ func (rn *runner) testClusters(job childJob) {
 	}
 	rn.relay(v, "in simulated clusters")
 	if v.Clusters > 0 {
-		rn.t.Logf("tested %s in %.2f s; faults that struck: %s", display.Plural(v.Clusters, "simulated cluster"),
+		rn.t.Logf("tested %s in %.2f s; faults that struck: %s", plural.Of(v.Clusters, "simulated cluster"),
 			time.Since(began).Seconds(), v.faults())
 	}
 	rn.reportUnconfirmed(v.unconfirmed)
 	if !rn.failed && v.Late > 0 {
 		rn.t.Logf("skipped: states and answers in %s that stalled or did not catch up after the faults",
-			display.Plural(v.Late, "cluster"))
+			plural.Of(v.Late, "cluster"))
 	}
 	if !rn.failed {
 		rn.reportAnswers(v.tally)

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 const (
@@ -45,13 +45,13 @@ func (rn *runner) report(f *finding) string {
 		}
 	}
 	if more := len(f.differences) - len(shown); more > 0 {
-		fmt.Fprintf(&b, "    and %s\n", display.Plural(more, "other place"))
+		fmt.Fprintf(&b, "    and %s\n", plural.Of(more, "other place"))
 	}
 	rn.commands(&b, f)
 	if len(f.dropped) > 0 {
 		fmt.Fprintf(&b, "With all commands, this differs too: %s", strings.TrimPrefix(f.dropped[0].Path, "."))
 		if len(f.dropped) > 1 {
-			fmt.Fprintf(&b, ", and %s", display.Plural(len(f.dropped)-1, "other place"))
+			fmt.Fprintf(&b, ", and %s", plural.Of(len(f.dropped)-1, "other place"))
 		}
 		b.WriteByte('\n')
 	}
@@ -197,7 +197,7 @@ func (rn *runner) commands(b *strings.Builder, f *finding) {
 
 // writeScenario lists the steps of a cluster's scenario.
 func (f *finding) writeScenario(b *strings.Builder) {
-	fmt.Fprintf(b, "what shows it (%d of %s were enough):\n", len(f.scenario), display.Plural(f.generated, "step"))
+	fmt.Fprintf(b, "what shows it (%d of %s were enough):\n", len(f.scenario), plural.Of(f.generated, "step"))
 	for i, text := range f.scenario {
 		if i == 2*shownCommands {
 			fmt.Fprintf(b, "        and %d more\n", len(f.scenario)-i)

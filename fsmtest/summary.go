@@ -6,15 +6,15 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 // summary returns the log message that says what was tested and what was skipped. lists is the number of command lists
 // that ran, out of wanted.
 func (rn *runner) summary(lists, wanted int, seconds float64) string {
-	text := fmt.Sprintf("tested %s of commands in %.2f s: %s, snapshots of up to %s", display.Plural(lists, "list"),
-		seconds,
-		display.Plural(rn.coverage.commands, "command"), display.Plural(rn.coverage.largestSnapshot, "byte"))
+	text := fmt.Sprintf("tested %s of commands in %.2f s: %s, snapshots of up to %s",
+		plural.Of(lists, "list"), seconds,
+		plural.Of(rn.coverage.commands, "command"), plural.Of(rn.coverage.largestSnapshot, "byte"))
 	if rn.failed {
 		return text
 	}
@@ -23,7 +23,7 @@ func (rn *runner) summary(lists, wanted int, seconds float64) string {
 	}
 	if rn.coverage.longestList < rn.Commands {
 		text += fmt.Sprintf("\nskipped: the longest list had %s, not %d; every fourth seed from seed 3 on has that many",
-			display.Plural(rn.coverage.longestList, "command"), rn.Commands)
+			plural.Of(rn.coverage.longestList, "command"), rn.Commands)
 	}
 	return text + rn.skipped()
 }

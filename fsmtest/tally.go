@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 // tally counts what a child process has checked, and what it could not check.
@@ -43,8 +43,8 @@ func (rn *runner) reportAnswers(t tally) {
 	rn.reproCommand = ""
 	switch {
 	case t.Answers > 0:
-		rn.t.Logf("checked %s to %s of clients", display.Plural(t.Answers, "answer"),
-			display.Plural(t.Operations, "operation"))
+		rn.t.Logf("checked %s to %s of clients", plural.Of(t.Answers, "answer"),
+			plural.Of(t.Operations, "operation"))
 	case t.Operations > 0 && t.Undecided == 0:
 		rn.logOrFail(fmt.Sprintf("no answer to a client was checked: all %d operations ended with an error or timed out.\n"+
 			"Client.Do must return an error only if the outcome is unknown.", t.Operations), false)
@@ -52,7 +52,7 @@ func (rn *runner) reportAnswers(t tally) {
 	if t.Undecided > 0 {
 		rn.logOrFail(fmt.Sprintf("the clients' answers in %s were not checked: the search for an order gave up after %d "+
 			"steps. Operations that end with an error from Client.Do lengthen it most.",
-			display.Plural(t.Undecided, "cluster"), linearizerSteps), t.Answers > 0)
+			plural.Of(t.Undecided, "cluster"), linearizerSteps), t.Answers > 0)
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 // unconfirmed records findings that did not recur when their script or scenario ran again. They do not fail the test,
@@ -62,7 +62,7 @@ func (rn *runner) reportUnconfirmed(u unconfirmed) {
 	}
 	if u.Findings > 0 {
 		text := fmt.Sprintf("%s did not recur in reruns. The machine may have a rare defect. The first one:\n%s",
-			display.Plural(u.Findings, "violation"), u.FirstReport)
+			plural.Of(u.Findings, "violation"), u.FirstReport)
 		if u.FirstSeed != 0 {
 			text += "to try it again: " + rn.commandFor(u.FirstSeed)
 		}
@@ -70,6 +70,6 @@ func (rn *runner) reportUnconfirmed(u unconfirmed) {
 	}
 	if u.InMemory > 0 {
 		rn.t.Logf("skipped: %s in memory that did not recur, the first at %q",
-			display.Plural(u.InMemory, "difference"), u.FirstPath)
+			plural.Of(u.InMemory, "difference"), u.FirstPath)
 	}
 }

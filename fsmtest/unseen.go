@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 // Limits for finding "unseen" state: state that the memory walk cannot reach, in files, most storage engines, closures
@@ -185,6 +185,6 @@ func (rn *runner) checkCoverage() {
 	if s := &rn.coverage; !rn.failed && !s.anyChange() {
 		rn.logOrFail(fmt.Sprintf("%s changed neither the machine's memory nor its snapshots, so nothing was compared.\n"+
 			"Either Command makes no valid command, or Snapshot omits a state that the test cannot see: "+
-			"let Options.State return it.\n", display.Plural(s.commands, "command")), false)
+			"let Options.State return it.\n", plural.Of(s.commands, "command")), false)
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 // Batch aggregates the verdicts of many runs. The zero value is an empty batch.
@@ -140,12 +140,12 @@ func Reachable(layer string) []history.MarkName {
 // any run has left out.
 func (b *Batch) Sentence(wanted []history.MarkName) string {
 	text := fmt.Sprintf("%s: %d agreed, %d with a violation, %d undecided, %d failed; %d rounds, %d calls.",
-		display.Plural(b.Runs.Total(), "run"), b.Runs.Of(verdict.Agreed), b.Runs.Of(verdict.Violation),
+		plural.Of(b.Runs.Total(), "run"), b.Runs.Of(verdict.Agreed), b.Runs.Of(verdict.Violation),
 		b.Runs.Of(verdict.Undecided), b.Runs.Of(verdict.HarnessError), b.Rounds, b.Calls)
 	text += b.Successes.Sentence()
 	if b.Untested > 0 && b.Runs.Of(verdict.Agreed) > 0 {
 		text += fmt.Sprintf(" %s only tested too little, which does not make the batch undecided.",
-			display.Plural(b.Untested, "undecided run"))
+			plural.Of(b.Untested, "undecided run"))
 	}
 	if missing := b.Missing(wanted); len(missing) > 0 {
 		var words []string

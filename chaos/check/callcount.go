@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/goprogram/module/callresult"
 	"github.com/lockstep-raft/lockstep/goprogram/module/calltext"
 	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -210,5 +210,5 @@ func NoneReplied(calls []CallCount) string {
 		return ""
 	}
 	return fmt.Sprintf(" NO UPDATE REPLIED: %s returned without calling msg_reply, so only the state was compared.",
-		display.Plural(silent, "update"))
+		plural.Of(silent, "update"))
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -42,7 +42,7 @@ func (s *Suite) violations(v *Verdict) []wording.Text {
 	v.Leading = leading.Checker
 	text := leading.String()
 	if found > 1 {
-		text += fmt.Sprintf(" (%s found too)", display.Inflect(found-1, "more violation was", "more violations were"))
+		text += fmt.Sprintf(" (%s found too)", plural.Irregular(found-1, "more violation was", "more violations were"))
 	}
 	return []wording.Text{wording.Within(text, leading.text())}
 }
@@ -121,7 +121,7 @@ func (s *Suite) agreed(v *Verdict) string {
 		}
 	}
 	var excused []string
-	commanded, faults := "", display.Plural(len(v.Faults), "fault")
+	commanded, faults := "", plural.Of(len(v.Faults), "fault")
 	for _, f := range v.Findings {
 		if f.Checker == Command {
 			// The command's reason counts a fault once for each repetition of the plan.
@@ -135,10 +135,10 @@ func (s *Suite) agreed(v *Verdict) string {
 		}
 	}
 	text := fmt.Sprintf("AGREED: %s%s had the same root after every one of %s; %s, %d with an unknown outcome; %d of %s had an effect; %s held",
-		commanded, display.Plural(s.cfg.Header.Replicas, "replica"), display.Plural(s.truth.span(v.Totals.Rounds),
-			"round"),
-		display.Inflect(v.Totals.OK, "call was answered", "calls were answered")+failures(v.Calls), v.Totals.Unknown,
-		struck, faults, display.Plural(held, "check"))
+		commanded, plural.Of(s.cfg.Header.Replicas, "replica"),
+		plural.Of(s.truth.span(v.Totals.Rounds), "round"),
+		plural.Irregular(v.Totals.OK, "call was answered", "calls were answered")+failures(v.Calls), v.Totals.Unknown,
+		struck, faults, plural.Of(held, "check"))
 	if len(excused) > 0 {
 		text = strings.Replace(text, "had the same root after every one of", "ran", 1)
 		text += fmt.Sprintf("; the plan exceeds what a cluster must survive, and a failure that it allows occurred: %s",
@@ -146,7 +146,7 @@ func (s *Suite) agreed(v *Verdict) string {
 	}
 	text += s.restores.words()
 	if n := s.truth.Newest() - v.Totals.Rounds; n > 0 {
-		text += "; " + display.Inflect(n, "later round was", "later rounds were") + " still under way"
+		text += "; " + plural.Irregular(n, "later round was", "later rounds were") + " still under way"
 	}
 	text += "." + NoneReplied(v.Calls) + v.Successes.Sentence()
 	for _, note := range skippedSteps(v) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -30,7 +30,7 @@ func onlyErrors(calls []CallCount) wording.Text {
 	var commonest []wording.Text
 	for _, c := range sent[:min(len(sent), shownErrors)] {
 		commonest = append(commonest, wording.Format("%s returned the error %s (the commonest of %s)", c.subject(),
-			c.ShortReason(), display.Plural(c.Errors, "error")))
+			c.ShortReason(), plural.Of(c.Errors, "error")))
 	}
 	return wording.Format("no %s succeeded, and %s. Name calls that can succeed with --call or --workload, or give "+
 		"the program other --init arguments", what, wording.Join(commonest, "; "))

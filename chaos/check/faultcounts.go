@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 const faultsFired = "faults-fired"
@@ -155,7 +155,7 @@ func (c *faultCounter) finish() Finding {
 			open++
 		}
 	}
-	f, n := seen(struck, "faults that had an effect"), display.Plural(len(c.byID), "fault")
+	f, n := seen(struck, "faults that had an effect"), plural.Of(len(c.byID), "fault")
 	planned := uint64(c.suite.cfg.Faults)
 	cutShort := c.suite.early != "" || c.suite.first != nil // later faults might have had an effect
 
@@ -164,7 +164,7 @@ func (c *faultCounter) finish() Finding {
 		f.State, f.Reason = Open, fmt.Sprintf("no fault had an effect (%s injected)", n)
 	case len(c.byID) == 0 && planned > 0 && c.suite.ended && !cutShort:
 		f.State = Open
-		f.Reason = fmt.Sprintf("no fault had an effect (%s planned, none began)", display.Plural(planned, "fault"))
+		f.Reason = fmt.Sprintf("no fault had an effect (%s planned, none began)", plural.Of(planned, "fault"))
 	case none > 0 && open > 0:
 		f.Reason = fmt.Sprintf("%d of %s had none, %d still active at the end", none, n, open)
 	case none > 0:

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 const orderDoc = `A replica applies rounds in order, without gaps or repeats, at growing log indexes. The exceptions
@@ -80,7 +80,7 @@ func (c *order) finish() Finding {
 	case c.checked == 0:
 		f.State, f.Reason = Open, "no round was applied"
 	case c.unseen > 0:
-		f.Reason = fmt.Sprintf("%s not seen", display.Inflect(c.unseen, "round was", "rounds were"))
+		f.Reason = fmt.Sprintf("%s not seen", plural.Irregular(c.unseen, "round was", "rounds were"))
 	}
 	return f
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -46,7 +46,7 @@ func (p properties) finish() Finding {
 	if len(p) == 0 {
 		return Finding{State: Unseen, Of: "answers of properties", Reason: "the application was not judged"}
 	}
-	f := Finding{State: Held, Of: "answers of " + display.Inflect(len(p), "property", "properties")}
+	f := Finding{State: Held, Of: "answers of " + plural.Irregular(len(p), "property", "properties")}
 	for _, e := range p {
 		f.Checked += e.Count
 		if e.Outcome != history.OK {

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 // A restore rolls the cluster back to a backup. The checkers still enforce the roots, replies and sessions of the
@@ -33,8 +33,8 @@ func (r *rollbacks) words() string {
 	if len(r.lastCalls) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("; %s rolled back %s", display.Plural(len(r.lastCalls), "restore"),
-		display.Plural(r.rounds, "more round"))
+	return fmt.Sprintf("; %s rolled back %s", plural.Of(len(r.lastCalls), "restore"),
+		plural.Of(r.rounds, "more round"))
 }
 
 // rollBack rolls back the checkers and the state that they share.

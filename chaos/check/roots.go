@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 const rootsDoc = `All replicas that applied a round have the same state root at the same log index. A round that is
@@ -115,7 +115,7 @@ func (c *roots) finish() Finding {
 		f.State, f.Reason = Open, fmt.Sprintf("the newest round, %d, was reported by one replica only", truth.Newest())
 	case older > 0:
 		f.Reason = fmt.Sprintf("%s by one replica only; newer ones by more",
-			display.Inflect(older, "round was reported", "rounds were reported"))
+			plural.Irregular(older, "round was reported", "rounds were reported"))
 	}
 	return f
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -115,7 +115,7 @@ func (s *Suite) warnings(calls []CallCount) (all []wording.Text) {
 		if st.significant() {
 			from, length, _ := st.final()
 			all = append(all, wording.Format("%s replied %s, then only failed from round %d on: %s, the last one %s",
-				st.last.subject(), display.Plural(st.replies, "time"), from, display.Plural(length, "call"),
+				st.last.subject(), plural.Of(st.replies, "time"), from, plural.Of(length, "call"),
 				wording.Answer(history.AnswerText(st.last.Ended, st.last.ShortReason()))))
 		}
 	}
@@ -146,7 +146,7 @@ func (s *Suite) warnings(calls []CallCount) (all []wording.Text) {
 			command = "--limits"
 		}
 		all = append(all, wording.Format("%s of %s ended %s. %s",
-			display.Plural(c.Calls, "call"), c.subject(), c.Ended, hint.Advice(command)))
+			plural.Of(c.Calls, "call"), c.subject(), c.Ended, hint.Advice(command)))
 	}
 	for _, method := range slices.Sorted(maps.Keys(s.pace.slow)) {
 		if s.pace.slow[method] >= minBusyNotes {
@@ -192,7 +192,7 @@ func neverSucceeded(calls []CallCount) (warnings []wording.Text) {
 				ended = "returned an error"
 			}
 			warnings = append(warnings, wording.Format("%s never succeeded: %s, most often %s", c.subject(),
-				display.Plural(n, "call"), wording.Answer(history.AnswerText(ended, c.ShortReason()))))
+				plural.Of(n, "call"), wording.Answer(history.AnswerText(ended, c.ShortReason()))))
 		}
 	}
 	return warnings

@@ -2,7 +2,7 @@ package check
 
 import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -40,7 +40,7 @@ func (c *watches) warnings() (all []wording.Text) {
 	}
 	if c.totals.Skipped > 0 {
 		all = append(all, wording.Format(history.WatchSkipReasons+", so %s not judged",
-			display.Inflect(uint64(c.totals.Skipped), "poll was", "polls were")))
+			plural.Irregular(c.totals.Skipped, "poll was", "polls were")))
 	}
 	return all
 }

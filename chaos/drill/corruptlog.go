@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/node/logstore"
 )
@@ -49,7 +49,7 @@ func corruptLog(r *harness) error {
 			return err
 		}
 		done = append(done, d.what)
-		r.destroyed("a follower's Raft log, %s: %s", display.Plural(len(done), "time"), strings.Join(done, "; "))
+		r.destroyed("a follower's Raft log, %s: %s", plural.Of(len(done), "time"), strings.Join(done, "; "))
 		r.result.Recovered = "" // it described the previous corruption
 		if err := r.work(2 * checkpointEvery); err != nil {
 			return err

@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/recovery/storedstate"
 	"github.com/lockstep-raft/lockstep/testdata"
@@ -60,7 +60,7 @@ func (r *harness) importState(s *workload.State) error {
 	for _, m := range r.members() {
 		names = append(names, m.ID)
 	}
-	step := fmt.Sprintf("restoring %s of %d MiB", display.Plural(len(names), "replica"), s.Bytes>>20)
+	step := fmt.Sprintf("restoring %s of %d MiB", plural.Of(len(names), "replica"), s.Bytes>>20)
 	defer storedstate.WatchWrites(r.folder.Path, step, r.progress)()
 	errs := make([]error, len(names))
 	slots := make(chan struct{}, min(uint64(len(names)), max(1, concurrentImportBytes/max(1, s.Bytes))))
@@ -87,7 +87,7 @@ func (r *harness) checkSpace(bytes uint64) error {
 	}
 	if free := disk.Bavail * uint64(disk.Bsize); free < bytes {
 		return fmt.Errorf("restoring %s needs %d MiB, and %s has %d MiB free: set TMPDIR to a folder on a larger disk",
-			display.Plural(len(r.members()), "replica"), bytes>>20, os.TempDir(), free>>20)
+			plural.Of(len(r.members()), "replica"), bytes>>20, os.TempDir(), free>>20)
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 // victim returns a follower other than the archive, the replica that keeps its whole log.
@@ -183,7 +183,7 @@ func rollback(r *harness) error {
 		paths, err := replay.ListCheckpoints(r.dir(i, layout.CheckpointsDir))
 		if err != nil || len(paths) < 2 {
 			return errors.Join(err, undecided("%s has %s, this drill needs two", r.nameList(i),
-				display.Plural(len(paths), "checkpoint")))
+				plural.Of(len(paths), "checkpoint")))
 		}
 		if err := removeSameEntry(paths[len(paths)-1]); err != nil {
 			return err

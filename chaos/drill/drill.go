@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -149,7 +149,7 @@ func (c Comparison) String() string {
 		replicas = fmt.Sprintf("the only replica reached round %d", c.Round)
 	}
 	return fmt.Sprintf("%s, and a replay without faults from %s confirmed the roots of %s", replicas, c.From,
-		display.Plural(c.Known, "round"))
+		plural.Of(c.Known, "round"))
 }
 
 // outcomeError is an error that ends a drill with a specific verdict. Any other error gives the verdict Error.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -24,9 +24,9 @@ type sent struct {
 
 // String summarizes the transfer for the report of a drill.
 func (s sent) String() string {
-	text := fmt.Sprintf("%d KiB in %s", s.carried>>10, display.Plural(s.attempts, "transfer"))
+	text := fmt.Sprintf("%d KiB in %s", s.carried>>10, plural.Of(s.attempts, "transfer"))
 	if s.known > 0 {
-		text += fmt.Sprintf(", one of which reused %s that had arrived before", display.Plural(s.known, "page"))
+		text += fmt.Sprintf(", one of which reused %s that had arrived before", plural.Of(s.known, "page"))
 	}
 	return text
 }
@@ -200,7 +200,7 @@ func killSenderOf(r *harness) error {
 		return undecided("no kill of a leader hit a transfer")
 	}
 	r.destroyed("all data of %s, and then the leader's process, by %s while it sent a checkpoint", r.nameList(v),
-		display.Plural(hits, "SIGKILL"))
+		plural.Of(hits, "SIGKILL"))
 	if err := r.wait("the replica has a state", func() bool { s, ok := r.status(v); return ok && s.Round > 0 }); err != nil {
 		return err
 	}

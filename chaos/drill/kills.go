@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 // kills is the number of times that a drill kills a replica.
@@ -88,8 +88,7 @@ func (r *harness) killRepeatedly(what string, appears func([]string) bool) error
 			hits++
 		}
 		r.destroyed("the process of follower %s, by %s; %d left %s on its disk", r.nameList(v),
-			display.Plural(i+1, "SIGKILL"),
-			hits, what)
+			plural.Of(i+1, "SIGKILL"), hits, what)
 		r.beginRepair(func() string { return r.nameList(v) + " restarted from its own disk and " + r.caughtUp(v) })
 		if err := r.start(v); err != nil {
 			return err

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -30,8 +30,8 @@ func clusterLoss(r *harness) error {
 				return err
 			}
 		}
-		lost, rebuilt = append(lost, display.Plural(len(r.members()), "replica")),
-			append(rebuilt, display.Plural(next, "replica"))
+		lost = append(lost, plural.Of(len(r.members()), "replica"))
+		rebuilt = append(rebuilt, plural.Of(next, "replica"))
 		r.destroyed("the whole cluster, except for one checkpoint: %s", strings.Join(lost, ", and later "))
 		r.result.Recovered = "" // it described the previous loss
 		r.beginRepair(func() string {
@@ -62,7 +62,7 @@ func carry(r *harness) error {
 	}
 	r.destroyed("no files, but the cluster was stopped and abandoned")
 	r.beginRepair(func() string {
-		return "its newest checkpoint was imported into a new cluster of " + display.Plural(len(names), "replica")
+		return "its newest checkpoint was imported into a new cluster of " + plural.Of(len(names), "replica")
 	})
 	return r.rebuild(exported, names)
 }
@@ -128,6 +128,6 @@ func (r *harness) rebuild(exported string, names []string) error {
 	if err := r.agree(); err != nil {
 		return err
 	}
-	r.step("%s began from it, at round %d", display.Plural(len(names), "replica"), r.result.Compared.Round)
+	r.step("%s began from it, at round %d", plural.Of(len(names), "replica"), r.result.Compared.Round)
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/leaderproxy"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 )
 
 // CommandResult describes how Options.Command ended.
@@ -100,21 +101,21 @@ func (c *CommandResult) judge(stopped, url string) (history.Outcome, string) {
 	case stopped != "":
 		return history.Unknown, text
 	case tested:
-		text += fmt.Sprintf(", with %s answered and %s during them", display.Plural(c.Calls, "call"),
-			display.Plural(uint64(c.Faults), "fault"))
+		text += fmt.Sprintf(", with %s answered and %s during them", plural.Of(c.Calls, "call"),
+			plural.Of(c.Faults, "fault"))
 	case c.Requests == 0 && c.Direct:
 		text += ", and sent nothing: it must split $LOCKSTEP_URL at its commas, and use those addresses"
 	case c.Requests == 0:
 		text += fmt.Sprintf(", and sent nothing to %s: it must use $LOCKSTEP_URL, or --listen must name its address",
 			url)
 	case c.Calls == 0:
-		text += fmt.Sprintf(", and no canister answered any of its %s", display.Plural(c.Requests, "request"))
+		text += fmt.Sprintf(", and no canister answered any of its %s", plural.Of(c.Requests, "request"))
 	case c.Direct && c.ExitCode != 0: // its troubles explain more than the next cases
-		text += fmt.Sprintf(", with %s answered", display.Plural(c.Calls, "call"))
+		text += fmt.Sprintf(", with %s answered", plural.Of(c.Calls, "call"))
 	case c.unanswered > c.Calls:
 		text += fmt.Sprintf(", but most of its calls went unanswered: %d of %d", c.unanswered, c.unanswered+c.Calls)
 	default:
-		text += fmt.Sprintf(", and no fault struck during its %s", display.Plural(c.Calls, "call"))
+		text += fmt.Sprintf(", and no fault struck during its %s", plural.Of(c.Calls, "call"))
 	}
 	if c.Direct && c.Requests > 0 {
 		text += "; it met " + c.Troubles()
@@ -134,9 +135,8 @@ func (c *CommandResult) judge(stopped, url string) (history.Outcome, string) {
 // Troubles describes what a direct command has met, and what that has left untested. It continues "it met ".
 func (c *CommandResult) Troubles() string {
 	text := fmt.Sprintf("%s, %s, %s and %s of an address, and made %s in a session",
-		display.Count(c.Lost, "lost reply"), display.Plural(c.Unknown, "other unknown outcome"),
-		display.Plural(c.Refused, "refusal"),
-		display.Plural(c.Outages, "outage"), display.Count(c.Repeated, "retry"))
+		display.Count(c.Lost, "lost reply"), plural.Of(c.Unknown, "other unknown outcome"),
+		plural.Of(c.Refused, "refusal"), plural.Of(c.Outages, "outage"), display.Count(c.Repeated, "retry"))
 	switch {
 	case c.ExitCode != 0:
 	case c.Lost == 0:

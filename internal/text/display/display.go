@@ -68,14 +68,3 @@ func Count(n uint64, noun string) string {
 	}
 	return strings.TrimSpace(digits + " " + noun)
 }
-
-// Plural formats n without separators, followed by noun, which gains an "s" unless n is 1.
-func Plural[N int | uint64](n N, noun string) string { return Inflect(n, noun, noun+"s") }
-
-// Inflect is like Plural, for words with another plural. It uses one if n is 1, and otherwise many.
-func Inflect[N int | uint64](n N, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
-}
