@@ -6,8 +6,9 @@
 // below module read a built program's calls and state. They need no source, so a replica can use them. Package library
 // is the one table of the libraries that Lockstep knows.
 //
-// This package only embeds the source that is copied into the user's builds. The directive go:embed reaches only
-// downwards, and in package guest it would link that package's runtime hooks into every program that builds a module.
+// This package only embeds and reads the source that is copied into the user's builds. The directive go:embed reaches
+// only downwards, and in package guest it would link that package's runtime hooks into every program that builds a
+// module.
 package goprogram
 
 import "embed"

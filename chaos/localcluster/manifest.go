@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
@@ -17,7 +18,7 @@ import (
 )
 
 // MaxReplicas is the largest number of replicas that a manifest may list.
-const MaxReplicas = 64
+const MaxReplicas = history.MaxReplicas
 
 // Manifest is the content of cluster.json: the cluster's identity and members.
 type Manifest struct {

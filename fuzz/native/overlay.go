@@ -116,7 +116,7 @@ func addSupport(files map[string][]byte, p *gobuild.Package) error {
 		{goprogram.Copied, "guest/codec", ""},
 		{goprogram.Copied, "guest/rename", ""},
 	} {
-		sources, err := gobuild.EmbeddedSources(tree.from, tree.root)
+		sources, err := goprogram.EmbeddedSources(tree.from, tree.root)
 		if err != nil {
 			return err
 		}

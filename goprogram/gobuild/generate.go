@@ -3,7 +3,6 @@ package gobuild
 import (
 	"fmt"
 	"io/fs"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -101,7 +100,7 @@ func (g *generator) addCopies(from fs.FS, root string) error {
 	dir, parent := filepath.Join(g.Root.Dir, mainDir), g.Root.ImportPath+"/"+mainDir+"/"
 	imports := strings.NewReplacer(`"`+guestParent, `"`+parent, `"`+clientParent, `"`+parent)
 
-	sources, err := EmbeddedSources(from, root)
+	sources, err := goprogram.EmbeddedSources(from, root)
 	for name, text := range sources {
 		switch needed := optionalFiles[name]; {
 		case needed != "" && !g.IsStandard(needed):
@@ -114,20 +113,6 @@ func (g *generator) addCopies(from fs.FS, root string) error {
 		}
 	}
 	return err
-}
-
-// EmbeddedSources returns the texts of the Go files below root by their paths, without tests. It reads those packages
-// of Lockstep that are copied into users' builds.
-func EmbeddedSources(from fs.FS, root string) (map[string]string, error) {
-	sources := map[string]string{}
-	return sources, fs.WalkDir(from, root, func(name string, _ fs.DirEntry, err error) error {
-		if err != nil || path.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go") {
-			return err
-		}
-		text, err := fs.ReadFile(from, name)
-		sources[name] = string(text)
-		return err
-	})
 }
 
 // mainFile returns the file with the module's exports. It names none of the user's types, which may be unexported.

@@ -39,7 +39,7 @@ func machineFiles(modulePath, raft string) (map[string][]byte, error) {
 
 	files := map[string][]byte{}
 	for _, root := range roots {
-		sources, err := gobuild.EmbeddedSources(root.source, root.folder)
+		sources, err := goprogram.EmbeddedSources(root.source, root.folder)
 		if err != nil {
 			return nil, err
 		}

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/mod/modfile"
 
 	"github.com/lockstep-raft/lockstep/client"
+	"github.com/lockstep-raft/lockstep/goprogram"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
@@ -134,15 +135,13 @@ func (l library) read() (map[string][]byte, error) {
 
 // libraryFiles returns the files of a copy, by their paths in it. Each is the original, below a header.
 func libraryFiles() (map[string][]byte, error) {
+	sources, err := goprogram.EmbeddedSources(client.Source, ".")
+	delete(sources, "source.go")
+
 	files := map[string][]byte{}
-	err := fs.WalkDir(client.Source, ".", func(name string, _ fs.DirEntry, err error) error {
-		if err != nil || !isGoFile(name) || strings.HasSuffix(name, "_test.go") || name == "source.go" {
-			return err
-		}
-		text, err := fs.ReadFile(client.Source, name)
+	for name, text := range sources {
 		files[name] = fmt.Appendf(nil, "%s\n\n%s\n\n%s", copyHeader, languageVersion, text)
-		return err
-	})
+	}
 	return files, err
 }
 
