@@ -19,6 +19,8 @@ func (rn *runner) learnCaches(s script, found []image.Difference, known noise) {
 			suspects = append(suspects, d)
 		}
 	}
+	suspects = onePerKind(suspects)
+
 	tried := map[string]bool{}
 	for _, e := range append(append([]entry(nil), s.entries...), s.other...) {
 		if len(suspects) == 0 || len(tried) == probes {
@@ -42,7 +44,8 @@ func (rn *runner) probe(before []entry, e entry, suspects []image.Difference, kn
 	s := script{entries: append(append([]entry(nil), before...), first, second), cut: len(before) + 1}
 	saved, next := rn.runScript(s, restoreCheck.base), rn.runScript(s, restoreCheck.other)
 	lost := image.Differences(saved.cut, next.cut)
-	changed, missing := image.Differences(saved.cut, saved.end), image.Differences(saved.end, next.end)
+	changed := onePerKind(image.Differences(saved.cut, saved.end))
+	missing := onePerKind(image.Differences(saved.end, next.end))
 	back := func(d image.Difference) bool { return !overlapsPath(changed, d.Kind) && !overlapsPath(missing, d.Kind) }
 	whole := false
 	for _, d := range lost {
@@ -57,6 +60,19 @@ func (rn *runner) probe(before []entry, e entry, suspects []image.Difference, kn
 		}
 	}
 	return left
+}
+
+// onePerKind returns the first difference of each Kind. A large state can have very many differences, but has few
+// Kinds.
+func onePerKind(all []image.Difference) (first []image.Difference) {
+	seen := map[string]bool{}
+	for _, d := range all {
+		if !seen[d.Kind] {
+			seen[d.Kind] = true
+			first = append(first, d)
+		}
+	}
+	return first
 }
 
 // overlapsPath reports whether the path pattern of any difference in found overlaps the pattern kind, meaning that one

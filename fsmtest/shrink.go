@@ -36,7 +36,8 @@ func (rn *runner) shrink(f *finding, known noise, until time.Time) *finding {
 	}
 
 	if first.where == inMemory && f.where == inMemory {
-		f.dropped = slices.DeleteFunc(slices.Clone(first.differences), f.shows)
+		kinds := finding{differences: onePerKind(f.differences)}
+		f.dropped = slices.DeleteFunc(slices.Clone(first.differences), kinds.shows)
 	}
 	return f
 }
