@@ -303,8 +303,8 @@ func (d *draftBuilder) blockedCaller(at argPosition) []byte {
 		return nil
 	}
 	isCaller := len(d.decisions) == 0
-	if (isCaller && d.WithProbability(40)) || (!isCaller && !bytes.Equal(d.Caller, d.donor.call.Caller) &&
-		d.WithProbability(80)) {
+	if (isCaller && d.WithProbability(40)) ||
+		(!isCaller && !bytes.Equal(d.Caller, d.donor.call.Caller) && d.WithProbability(80)) {
 		return d.donor.caller()
 	}
 	return nil

@@ -49,7 +49,7 @@ func pushToLimit(w *walker, t tryResult, greedy bool) (tryResult, error) {
 		return t, nil
 	}
 
-	// The limit is an upper one in 65% of the other cases. Merging the two draws would change what a seed finds.
+	// Without greedy, 65% of the limits are upper ones. Merging the two draws would change what a seed finds.
 	if greedy || g.WithProbability(50) || g.WithProbability(30) {
 		direction = 1
 	}

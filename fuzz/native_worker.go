@@ -72,7 +72,7 @@ const (
 
 func (s *search) newNativeWorker(index int, sources []*proposal.Source) (*nativeWorker, error) {
 	jobs := s.options.Jobs              // the number of workers
-	w, err := s.newWorker(jobs + index) // the number selects its random numbers
+	w, err := s.newWorker(jobs + index) // a worker's index selects its random numbers
 	if err != nil {
 		return nil, err
 	}

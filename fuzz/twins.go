@@ -200,8 +200,8 @@ func (t *twinScheduler) ended() bool {
 	return t.w.search.stepLimit.Load() == 0 || t.w.foundEnough()
 }
 
-// next returns the newest corpus entry that was not checked yet, or nil. Entries with a new edge come first, and have
-// isNew set.
+// next returns a corpus entry that was not checked yet, or nil. It prefers entries with a new edge, which have isNew
+// set, and then those that were queued last.
 func (c *twinCheck) next(w *worker) (_ *sequence.Trace, isNew bool) {
 	// In a full corpus, a new entry may be at any index.
 	if c.queued < w.addedEntries {

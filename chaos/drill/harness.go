@@ -292,8 +292,8 @@ func (r *harness) close() error {
 	if r.client != nil {
 		r.client.Close()
 	}
-	failed := r.result.Verdict == verdict.Violation || (r.result.Verdict == verdict.Undecided && r.ctx.Err() == nil &&
-		!r.idle)
+	isUndecided := r.result.Verdict == verdict.Undecided && r.ctx.Err() == nil && !r.idle
+	failed := r.result.Verdict == verdict.Violation || isUndecided
 	if failed && len(r.members()) > 0 {
 		r.result.Folder = r.folder.Path
 		errs = append(errs, r.folder.Keep())

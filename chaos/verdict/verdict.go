@@ -28,7 +28,7 @@ const (
 // These verdicts have the exit code 2.
 const (
 	Undecided Verdict = "undecided" // nothing has failed, but not all that must be checked could be
-	NotTried  Verdict = "not-tried" // the upgrade of a raft.FSM could not be tested; the search's own verdict stays
+	NotTried  Verdict = "not-tried" // a raft.FSM's upgrade could not be tested; no command ends with this verdict
 )
 
 // These verdicts have the exit code 3. The test itself has failed, so nothing is known about its subject.

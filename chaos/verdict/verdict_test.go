@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The words and their codes are those of the manual.
+// The words and their codes are those of the manual, which gives no code for not-tried.
 func TestExitCodes(t *testing.T) {
 	for word, want := range map[string]int{
 		"agreed": 0, "held": 0, "passed": 0, "succeeds": 0, "skipped": 0,

@@ -151,3 +151,6 @@ func (t *Target) addNotes(r *Result, guided bool) {
 		note("The search undid %s for being slow.", display.Count(r.CutShort, "execution"))
 	}
 }
+
+// hasGuessedArgs reports whether the search generates the arguments of m without knowing their types.
+func (m *Method) hasGuessedArgs() bool { return !m.Described && len(m.Args) == 0 }

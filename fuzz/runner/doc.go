@@ -11,6 +11,7 @@
 //	          Target.Replay (replay.go), Target.Summarize (verdict.go) ─▶ Result
 //
 // summary.go keeps the reason for a verdict as clauses, which are joined only for output.
+// caveats.go has the caveats and the notes of a result.
 // decoded.go tests whether a program has decoded the bytes of its successful calls, or skipped them.
 // raftfsm.go, entries.go, kinds.go and getters.go have the defaults, the counts and the verdict of a raft.FSM.
 // defects.go decides which warnings about an ordinary Go package are violations.

@@ -208,9 +208,6 @@ func (r *Result) failingAdvice(failing string) Summary {
 	return s.Then("Search for longer, or name the calls with --call")
 }
 
-// hasGuessedArgs reports whether the search generates the arguments of m without knowing their types.
-func (m *Method) hasGuessedArgs() bool { return !m.Described && len(m.Args) == 0 }
-
 func (n NamedCounts) called() bool { return n.Calls > 0 }
 
 // Decide sets the verdict of r. It may be called again after violations were added.

@@ -89,10 +89,10 @@ func (x *upgradeTrial) classifyDifferences(s *upgradeStates, forward []image.Dif
 					"If that field is gone on purpose, name it in //lockstep:drop."
 			}
 
-			// Either Restore has lost old data, or the new Apply has another outcome for an old entry. Restore is
-			// cleared if a round trip loses nothing, if it has kept this value, or if only newFromOld has the value
-			// (d.After is that of newFromNew). A changed outcome matters only if an old server has proposed the entry,
-			// so by default it only warns if the log has an entry that the old tests lack.
+			// Either Restore has lost old data, or the new Apply has another outcome for an old entry. Restore is not
+			// to blame if a round trip loses nothing, if it has kept this value, or if only newFromOld has the value
+			// (d.After is that of newFromNew). A changed outcome matters only if an old server has proposed the entry.
+			// So if the log has an entry that the old tests lack, it is by default only a warning.
 			isOutcome := restoresAll || restored[d.Path] || d.After == nil
 			x.add(m.unusualIf(isOutcome && x.hasUntestedEntry(x.script)))
 			s.hasDiverged = s.hasDiverged || !d.InLevelDB // hasDiverged turns off the comparison of later replies

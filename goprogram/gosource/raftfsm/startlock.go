@@ -43,8 +43,8 @@ func (m *Machine) LockedStarts() (clauses []string) {
 
 			// Two read locks do not block each other.
 			for _, call := range ordered.Closure(callers, start) {
-				if held := s.lockStateAt(call, taken.lock); held == "Lock" || (held == "RLock" &&
-					taken.method == "Lock") {
+				held := s.lockStateAt(call, taken.lock)
+				if held == "Lock" || (held == "RLock" && taken.method == "Lock") {
 					clauses = ordered.Add(clauses, fmt.Sprintf("%s holds %s during raft.NewRaft, and Restore locks it "+
 						"too, so a start from a snapshot may deadlock", s.FuncAround(call).Name(), taken.lock.Name()))
 				}

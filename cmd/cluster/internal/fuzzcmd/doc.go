@@ -4,6 +4,8 @@
 //	flags ─┬▶ runApplication: modules, then the native run (fuzz.go) ────┬▶ runner.Result ─▶ finish (output.go)
 //	       ╰▶ runNativeMachine: a package with lockstepFSM (machine.go) ─╯
 //
+// text.go formats the result as text.
+//
 // A field difference is a violation that only a field of a raft.FSM in memory has shown. The output has a table of
 // those for each machine, with one row for each field. Any other violation has a consequence, and is printed with its
 // story.

@@ -73,7 +73,8 @@ type source struct {
 	// usesExamples is set if the value is one of from.examples, and not one of from.observed.
 	usesExamples bool
 	// linkShare says how often the tests use this source, from 0 to 1. It is 0.9 if nine in ten IDs that they pass to
-	// Delete were in an earlier result of Create. It is 0 for a source that the search has guessed.
+	// Delete were in an earlier result of Create. It is 0 for a source that the search has guessed. A link that a
+	// refused call has shown has at least minConflictShare.
 	linkShare float64
 }
 
