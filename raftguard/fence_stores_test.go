@@ -59,8 +59,8 @@ func TestFailedDeletionFencesTheReplica(t *testing.T) {
 	}
 }
 
-// batchingTally is a tally that implements raft.BatchingFSM.
-type batchingTally struct{ *tally }
+// batchingTally is a raft.BatchingFSM that responds with the number of its entries.
+type batchingTally struct{ *raft.MockFSM }
 
 func (b batchingTally) ApplyBatch(entries []*raft.Log) (responses []any) {
 	for _, e := range entries {
@@ -70,23 +70,23 @@ func (b batchingTally) ApplyBatch(entries []*raft.Log) (responses []any) {
 }
 
 func TestBatchesAreAppliedUntilTheReplicaIsFenced(t *testing.T) {
-	count := new(tally)
+	count := new(raft.MockFSM)
 	type withConfigurations struct {
 		batchingTally
 		configurations
 	}
 	batch := []*raft.Log{{Index: 4}, {Index: 5}}
 	for _, machine := range []raft.FSM{batchingTally{count}, withConfigurations{batchingTally: batchingTally{count}}} {
-		count.n.Store(0)
+		*count = raft.MockFSM{}
 		fence := NewFence()
 		fenced := newFencedFSM(machine, fence).(raft.BatchingFSM)
-		if got := fenced.ApplyBatch(batch); !slices.Equal(got, []any{uint64(1), uint64(2)}) {
+		if got := fenced.ApplyBatch(batch); !slices.Equal(got, []any{1, 2}) {
 			t.Errorf("%T responds %v, want [1 2]", machine, got)
 		}
 
 		fence.Stop(io.EOF)
-		if got := fenced.ApplyBatch(batch); !slices.Equal(got, []any{errFenced, errFenced}) || count.n.Load() != 2 {
-			t.Errorf("%T is fenced, but responds %v and counts %d", machine, got, count.n.Load())
+		if got := fenced.ApplyBatch(batch); !slices.Equal(got, []any{errFenced, errFenced}) || len(count.Logs()) != 2 {
+			t.Errorf("%T is fenced, but responds %v and counts %d", machine, got, len(count.Logs()))
 		}
 	}
 }

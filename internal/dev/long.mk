@@ -23,7 +23,7 @@ $(CONTAINED_JOBS): contained-%: dist/host
 	@$(call contained,$*) -short $(HOST_TESTS)
 
 # The race target runs the long tests of these packages, so test-long leaves them out.
-RACE := ./node/... ./raftguard
+RACE := ./node/... ./raftguard/...
 
 # long runs the tests of the packages $(1) that -short may skip or shorten.
 long = tests=$$($(GO) run ./internal/dev/selectlongtests $(1)) && $(JOBTEST) $$tests
@@ -58,7 +58,7 @@ race-node: ## node, under the race detector
 	@$(RACE_TEST) -gcflags=github.com/hashicorp/raft=-race=false $(SKIP_BULKY) ./node
 
 race-rest: ## node's packages and the log file, under the race detector
-	@$(RACE_TEST) $(SKIP_BULKY) $(filter-out ./node ./raftguard,$(call packages,$(RACE)))
+	@$(RACE_TEST) $(SKIP_BULKY) $(filter-out ./node ./raftguard%,$(call packages,$(RACE)))
 
 # Two more tests bound memory use. Under the race detector they skip the bound or send less, so they also run without it.
 race-bounds: ## the bounds on memory that the race detector would break
@@ -76,5 +76,5 @@ race-state:: ; @$(RACE_TEST) -short '-skip=^Test($(REPETITIVE_FSM))$$' ./fsm
 
 SEQUENTIAL := Laws|Persistence|ModelSteps|Union|Diff|Rehashing|RootCost|Scattered|Stored|StoredCost|StoredDamage
 race-concurrent:: ## raftguard and pagetrie, under the race detector
-	@$(RACE_TEST) '-skip=^TestConversionsKeepEverything$$' ./raftguard
+	@$(RACE_TEST) '-skip=^TestConversionsKeepEverything$$' $(call packages,./raftguard/...)
 race-concurrent:: ; @$(RACE_TEST) '-skip=^Test($(SEQUENTIAL))$$' ./pagetrie

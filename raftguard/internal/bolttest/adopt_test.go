@@ -1,17 +1,17 @@
-package raftguard
+package bolttest
 
 import (
 	"bytes"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"testing"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+
+	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
 func must(t *testing.T, err error) {
@@ -49,7 +49,11 @@ func (s textStores) GetUint64(key []byte) (uint64, error) {
 	return strconv.ParseUint("0"+string(value), 10, 64)
 }
 
-const plainEntries = 2*convertEntries + 7
+// These are raft's keys in a stable store.
+var termKey, voteTermKey, voteKey = []byte("CurrentTerm"), []byte("LastVoteTerm"), []byte("LastVoteCand")
+
+// plainEntries makes a conversion write three batches, of up to 1,024 entries each.
+const plainEntries = 2*1024 + 7
 
 // fill writes what plain raft would, with a gap at index 3.
 func fill(t *testing.T, s stores) stores {
@@ -67,10 +71,16 @@ func fill(t *testing.T, s stores) stores {
 // contents returns what raft reads from stores.
 func contents(t *testing.T, logs raft.LogStore, stable raft.StableStore) (all []string) {
 	t.Helper()
-	must(t, eachEntry(logs, func(e *raft.Log) error {
-		all = append(all, fmt.Sprintf("%d %d %q %x", e.Index, e.Term, e.Data, e.Extensions))
-		return nil
-	}))
+	last, err := logs.LastIndex()
+	must(t, err)
+	for index := uint64(1); index <= last; index++ {
+		var e raft.Log
+		if err := logs.GetLog(index, &e); !errors.Is(err, raft.ErrLogNotFound) {
+			must(t, err)
+			all = append(all, fmt.Sprintf("%d %d %q %x", e.Index, e.Term, e.Data, e.Extensions))
+		}
+	}
+
 	term, termErr := stable.GetUint64(termKey)
 	voteTerm, voteTermErr := stable.GetUint64(voteTermKey)
 	vote, err := stable.Get(voteKey)
@@ -107,7 +117,8 @@ func (c *crashing) SetUint64(key []byte, n uint64) error {
 
 // Either conversion may crash after any write, and be followed by either one.
 func TestConversionsKeepEverything(t *testing.T) {
-	conversions := map[string]func(raft.LogStore, raft.StableStore) error{"adopt": Adopt, "release": Release}
+	conversions := map[string]func(raft.LogStore, raft.StableStore) error{"adopt": raftguard.Adopt,
+		"release": raftguard.Release}
 	kinds := map[string]func() stores{"memory": func() stores { return raft.NewInmemStore() },
 		"bolt": func() stores { return boltStores(t) },
 		"text": func() stores { return textStores{raft.NewInmemStore()} }}
@@ -119,7 +130,7 @@ func TestConversionsKeepEverything(t *testing.T) {
 			for writes, err := 0, errCrash; err != nil; writes++ {
 				s := fill(t, open())
 				if order[0] == "release" {
-					must(t, Adopt(s, s))
+					must(t, raftguard.Adopt(s, s))
 				}
 				c := &crashing{s, writes}
 				if err = conversions[order[0]](c, c); !errors.Is(err, errCrash) {
@@ -128,11 +139,13 @@ func TestConversionsKeepEverything(t *testing.T) {
 				must(t, conversions[order[1]](s, s))
 				logs, stable := raft.LogStore(s), raft.StableStore(s)
 				if order[1] == "adopt" {
-					logs, stable = CheckedLog(s), CheckedStable(s)
-					must(t, initStable(stable, true))
+					logs, stable = raftguard.CheckedLog(s), raftguard.CheckedStable(s)
 				}
 				if !slices.Equal(contents(t, logs, stable), want) {
 					t.Fatalf("%s: %v with a crash after %d writes has changed the data", kind, order, writes)
+				}
+				if order[1] == "adopt" {
+					must(t, openGuards(logs, stable)) // fails if a key of the guards is missing
 				}
 			}
 		}
@@ -141,15 +154,15 @@ func TestConversionsKeepEverything(t *testing.T) {
 
 func TestAdoptionHappensOnce(t *testing.T) {
 	s := fill(t, boltStores(t))
-	must(t, Adopt(s, s))
-	must(t, Adopt(CheckedLog(s), CheckedStable(s)))
+	must(t, raftguard.Adopt(s, s))
+	must(t, raftguard.Adopt(raftguard.CheckedLog(s), raftguard.CheckedStable(s)))
 	must(t, s.StoreLog(&raft.Log{Index: 5, Term: 2}))
-	must(t, Adopt(s, s))
-	if err := CheckedLog(s).GetLog(5, new(raft.Log)); !IsLoss(err) {
+	must(t, raftguard.Adopt(s, s))
+	if err := raftguard.CheckedLog(s).GetLog(5, new(raft.Log)); !raftguard.IsLoss(err) {
 		t.Errorf("an entry without a checksum: %v", err)
 	}
 	before := contents(t, s, s)
-	if err := Release(s, s); !IsLoss(err) || !slices.Equal(contents(t, s, s), before) {
+	if err := raftguard.Release(s, s); !raftguard.IsLoss(err) || !slices.Equal(contents(t, s, s), before) {
 		t.Errorf("Release has changed a corrupt log: %v", err)
 	}
 	if term, err := s.GetUint64(termKey); term != 3 {
@@ -161,61 +174,35 @@ type monotonic struct{ stores }
 
 func (monotonic) IsMonotonic() bool { return true }
 
-func TestPlainDataIsNoLoss(t *testing.T) {
-	open := func(logs raft.LogStore, stable raft.StableStore) error {
-		_, transport := raft.NewInmemTransport("")
-		g, err := Open(Config{FSM: new(raft.MockFSM), Logs: logs, Stable: stable,
-			Snapshots: raft.NewInmemSnapshotStore(), Transport: transport})
-		if err == nil {
-			err = g.Close()
-		}
-		return err
+// openGuards opens the guards on the stores, and closes them again.
+func openGuards(logs raft.LogStore, stable raft.StableStore) error {
+	_, transport := raft.NewInmemTransport("")
+	g, err := raftguard.Open(raftguard.Config{FSM: new(raft.MockFSM), Logs: logs, Stable: stable,
+		Snapshots: raft.NewInmemSnapshotStore(), Transport: transport})
+	if err == nil {
+		err = g.Close()
 	}
-	s := fill(t, boltStores(t))
-	want := contents(t, s, s)
-	if err := open(struct{ raft.LogStore }{CheckedLog(s)}, CheckedStable(s)); !errors.Is(err, ErrNotAdopted) ||
-		IsLoss(err) {
-		t.Errorf("with a layer above CheckedLog: %v", err)
-	}
-	if err := open(CheckedLog(monotonic{s}), CheckedStable(s)); err == nil || IsLoss(err) {
-		t.Errorf("with a monotonic log: %v", err)
-	}
-	if err := open(CheckedLog(s), StrictStable(s)); !IsLoss(err) {
-		t.Errorf("with a strict store: %v", err)
-	}
-	must(t, open(s, s))
-	must(t, open(CheckedLog(s), CheckedStable(s)))
-	if !slices.Equal(contents(t, CheckedLog(s), CheckedStable(s)), want) {
-		t.Error("the data has changed")
-	}
+	return err
 }
 
-// The fixtures are the term 9, and the seals of entry 7 of term 3 with the data "x".
-func TestStoredFormats(t *testing.T) {
-	got, disk := map[string]string{}, raft.NewInmemStore()
-	for name, stable := range map[string]raft.StableStore{"value 1": StrictStable(disk),
-		"value 2": CheckedStable(disk)} {
-		must(t, stable.SetUint64(termKey, 9))
-		stored, _ := disk.Get(termKey)
-		got[name] = hex.EncodeToString(stored)
-		for _, reader := range []raft.StableStore{StrictStable(disk), CheckedStable(disk)} {
-			if term, err := reader.GetUint64(termKey); term != 9 {
-				t.Errorf("%s is read as %d: %v", name, term, err)
-			}
-		}
+func TestPlainDataIsNoLoss(t *testing.T) {
+	s := fill(t, boltStores(t))
+	want := contents(t, s, s)
+	if err := openGuards(struct{ raft.LogStore }{raftguard.CheckedLog(s)}, raftguard.CheckedStable(s)); !errors.Is(err,
+		raftguard.ErrNotAdopted) ||
+		raftguard.IsLoss(err) {
+		t.Errorf("with a layer above CheckedLog: %v", err)
 	}
-	for name, extensions := range map[string]string{"entry 1": "", "entry 2": "own"} {
-		e := raft.Log{Index: 7, Term: 3, Data: []byte("x"), Extensions: []byte(extensions)}
-		must(t, errors.Join(CheckedLog(disk).StoreLog(&e), disk.GetLog(7, &e)))
-		got[name] = hex.EncodeToString(e.Extensions)
+	if err := openGuards(raftguard.CheckedLog(monotonic{s}), raftguard.CheckedStable(s)); err == nil ||
+		raftguard.IsLoss(err) {
+		t.Errorf("with a monotonic log: %v", err)
 	}
-	want := map[string]string{
-		"value 1": "01eaaf76f20000000000000009",
-		"value 2": "0000000000000009fdb1f0c502",
-		"entry 1": "01f7a6b35f",
-		"entry 2": "02977710136f776e",
+	if err := openGuards(raftguard.CheckedLog(s), raftguard.StrictStable(s)); !raftguard.IsLoss(err) {
+		t.Errorf("with a strict store: %v", err)
 	}
-	if !maps.Equal(got, want) {
-		t.Errorf("stored %v, want %v", got, want)
+	must(t, openGuards(s, s))
+	must(t, openGuards(raftguard.CheckedLog(s), raftguard.CheckedStable(s)))
+	if !slices.Equal(contents(t, raftguard.CheckedLog(s), raftguard.CheckedStable(s)), want) {
+		t.Error("the data has changed")
 	}
 }

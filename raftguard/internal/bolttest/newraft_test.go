@@ -1,4 +1,4 @@
-package raftguard
+package bolttest
 
 import (
 	"context"
@@ -13,6 +13,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
 // tally counts commands, and knows the index of the last.
@@ -49,7 +51,8 @@ type program struct {
 	machine   *tally
 	transport *raft.InmemTransport
 	raft      *raft.Raft
-	guarded   *Raft
+	guarded   *raftguard.Raft
+	fence     *raftguard.Fence
 }
 
 type programs []*program
@@ -79,8 +82,9 @@ func (all programs) start(t *testing.T, p *program, guarded bool, servers ...raf
 	}
 	var err error
 	if guarded {
-		p.guarded, err = NewRaft(conf, Config{FSM: p.machine, Logs: p.stores, Stable: p.stores, Snapshots: p.snapshots,
-			Transport: p.transport}, servers...)
+		p.fence = raftguard.NewFence()
+		p.guarded, err = raftguard.NewRaft(conf, raftguard.Config{FSM: p.machine, Logs: p.stores, Stable: p.stores,
+			Snapshots: p.snapshots, Transport: p.transport, Fence: p.fence}, servers...)
 		must(t, err)
 		p.raft = p.guarded.Raft
 		return
@@ -141,7 +145,7 @@ func TestAdoptionAndTheWayBack(t *testing.T) {
 				for _, guarded := range []bool{true, false, true} {
 					for _, p := range all {
 						if p.stop(t); release && !guarded {
-							must(t, Release(p.stores, p.stores))
+							must(t, raftguard.Release(p.stores, p.stores))
 						}
 						all.start(t, p, guarded)
 						want += 10
@@ -199,7 +203,7 @@ func TestNewRaftKeepsAnEmptyReplicaFromVoting(t *testing.T) {
 		all.start(t, all[2], true, servers...)
 		time.Sleep(time.Minute)
 		all[1].stop(t)
-		if err := Release(all[1].stores, all[1].stores); err == nil {
+		if err := raftguard.Release(all[1].stores, all[1].stores); err == nil {
 			t.Error("a replica that has not caught up was released")
 		}
 		all.start(t, all[1], true)
@@ -227,7 +231,7 @@ func TestNewRaftRemembersAConflict(t *testing.T) {
 		p := all[0]
 		all.start(t, p, true, servers...)
 		all.write(t, 10)
-		p.guarded.Guards.cfg.Fence.Stop(newConflictError(p.raft.LastIndex()-3, 99))
+		p.fence.Stop(&raftguard.ReopenError{Why: "a conflict", Index: p.raft.LastIndex() - 3, Term: 99})
 		for _, want := range []uint64{16, 26} { // four entries are cut, once
 			p.stop(t)
 			all.start(t, p, true, servers...)

@@ -1,4 +1,4 @@
-package raftguard
+package bolttest
 
 import (
 	"testing"
@@ -6,6 +6,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/raftguard"
 )
 
 // An operator makes one survivor of three replicas a cluster of its own.
@@ -21,7 +23,8 @@ func TestRecoverClusterOnCheckedStores(t *testing.T) {
 		}
 		p, conf := all[0], raft.DefaultConfig()
 		conf.LocalID, conf.Logger = p.ID, hclog.NewNullLogger()
-		must(t, raft.RecoverCluster(conf, new(tally), CheckedLog(p.stores), CheckedStable(p.stores), p.snapshots,
+		must(t, raft.RecoverCluster(conf, new(tally), raftguard.CheckedLog(p.stores), raftguard.CheckedStable(p.stores),
+			p.snapshots,
 			p.transport, raft.Configuration{Servers: servers[:1]}))
 		all.start(t, p, true)
 		all.write(t, 20)
