@@ -65,8 +65,8 @@ func CheckedStable(under raft.StableStore) raft.StableStore {
 }
 
 // StrictStable is like CheckedStable, but for a store that is never used by raft without these guards. A term without a
-// checksum is therefore reported as corrupt, and Open does not call Adopt. It writes the format that release 0.2.0 can
-// read. It calls only Set and Get on under.
+// checksum is therefore reported as corrupt, and Open does not call Adopt. It writes the format of the data folders of
+// package node. It calls only Set and Get on under.
 func StrictStable(under raft.StableStore) raft.StableStore { return checkedStable{under, strictFormat} }
 
 // Set implements raft.StableStore.

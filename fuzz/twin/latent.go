@@ -160,7 +160,7 @@ func (c *Checker) latentDifferences(problem sequence.Problem, d difference,
 		}
 
 		d.key.Problem = problem // latentFindings depends on it
-		d.key = runner.NewKey(problem, c.Name, fmt.Sprint("lone ", d.latentFindings()))
+		d.key = runner.NewKey(problem, c.Name, fmt.Sprint("latent ", d.latentFindings()))
 		list = append(list, &d)
 	}
 	return list

@@ -19,7 +19,7 @@
 // address is looked up for each connection. So a replica can move, and all initial members write the same
 // configuration.
 //
-// The handshake always carries the names of the initial members, which keeps it compatible with older programs. A new
+// The handshake always carries the names of the initial members, also after the members have changed. A new
 // replica learns these names first, on a connection that carries no message of Raft.
 //
 // # Invariants
