@@ -86,8 +86,8 @@ func (rn *runner) restoredImage(saved []byte) *image.Image {
 }
 
 // learnNoise returns the noise for the check w: the paths at which machines differ for harmless reasons. It collects
-// them from three comparisons: two identical runs of s, a new machine and one that has been idle for a while, and two
-// machines without commands that run under w's two variants.
+// them from these comparisons: two identical runs of s, idle machines of different ages, and two machines without
+// commands that run under w's two variants.
 func (rn *runner) learnNoise(w *check, s script) noise {
 	known := noise{}
 	alike := w.noiseVariants
@@ -99,6 +99,8 @@ func (rn *runner) learnNoise(w *check, s script) noise {
 	}
 	young, old := rn.runScript(script{}, variant{}), rn.runScript(script{}, variant{settle: idleTime})
 	known.add("", image.Differences(young.end, old.end))
+	// A collection that the young machine has not filled yet is one difference. Its elements differ only later.
+	known.add("", image.Differences(old.cut, old.end))
 	for _, d := range image.Differences(rn.runScript(script{}, w.base).end, rn.runScript(script{}, w.other).end) {
 		// Ignore a field that the variant sets even in an empty machine, such as a count of restores. A field that
 		// starts non-zero is still compared: it may be a limit that Restore forgets.

@@ -4,6 +4,10 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
 )
@@ -40,4 +44,39 @@ func TestCyclesWithoutPointers(t *testing.T) {
 	if same, other := image.Differences(folder(1), folder(1)), image.Differences(folder(1), folder(2)); len(same) != 0 || len(other) != 1 {
 		t.Errorf("equal values differ at %v, others at %v", same, other)
 	}
+}
+
+// tickingMachine has a goroutine that adds a key to a map every two milliseconds.
+type tickingMachine struct {
+	raft.MockFSM
+	ticks map[int]bool
+}
+
+func newTickingMachine(t testing.TB) raft.FSM {
+	m := &tickingMachine{ticks: map[int]bool{}}
+	quit := make(chan struct{})
+	t.Cleanup(func() { close(quit) })
+	go func() {
+		for every := time.Tick(2 * time.Millisecond); ; {
+			select {
+			case <-quit:
+				return
+			case <-every:
+				m.Lock()
+				m.ticks[len(m.ticks)] = true
+				m.Unlock()
+			}
+		}
+	}()
+	return m
+}
+
+// In virtual time, two runs of a script are always equal, as they can be by chance on a busy computer.
+func TestElementsThatAGoroutineAddsAreNoise(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rn := newRunner(t, Options{New: newTickingMachine, Command: func(*rand.Rand) []byte { return nil }})
+		if known := rn.learnNoise(repeatCheck, script{}); !known[".ticks[*]"] {
+			t.Errorf("the noise is only %v", known)
+		}
+	})
 }
