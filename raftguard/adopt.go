@@ -14,7 +14,7 @@ var ErrNotAdopted = errors.New("the stores hold data of raft without checksums: 
 
 // Adopt and Release rewrite the log in batches. A batch is written once it reaches this many entries or bytes.
 const (
-	convertEntries = 1024
+	convertEntries = 1024 // plainEntries in internal/bolttest must be more than twice this
 	convertBytes   = 8 << 20
 )
 

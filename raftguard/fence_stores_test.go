@@ -59,10 +59,10 @@ func TestFailedDeletionFencesTheReplica(t *testing.T) {
 	}
 }
 
-// batchingTally is a raft.BatchingFSM that responds with the number of its entries.
-type batchingTally struct{ *raft.MockFSM }
+// batchingMock is a raft.BatchingFSM that responds to each entry with the number of entries applied so far.
+type batchingMock struct{ *raft.MockFSM }
 
-func (b batchingTally) ApplyBatch(entries []*raft.Log) (responses []any) {
+func (b batchingMock) ApplyBatch(entries []*raft.Log) (responses []any) {
 	for _, e := range entries {
 		responses = append(responses, b.Apply(e))
 	}
@@ -72,11 +72,11 @@ func (b batchingTally) ApplyBatch(entries []*raft.Log) (responses []any) {
 func TestBatchesAreAppliedUntilTheReplicaIsFenced(t *testing.T) {
 	count := new(raft.MockFSM)
 	type withConfigurations struct {
-		batchingTally
+		batchingMock
 		configurations
 	}
 	batch := []*raft.Log{{Index: 4}, {Index: 5}}
-	for _, machine := range []raft.FSM{batchingTally{count}, withConfigurations{batchingTally: batchingTally{count}}} {
+	for _, machine := range []raft.FSM{batchingMock{count}, withConfigurations{batchingMock: batchingMock{count}}} {
 		*count = raft.MockFSM{}
 		fence := NewFence()
 		fenced := newFencedFSM(machine, fence).(raft.BatchingFSM)

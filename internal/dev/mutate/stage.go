@@ -186,9 +186,13 @@ func judgeChaos(output string, success bool) (outcome, string) {
 	return o, detail
 }
 
-// testPackages returns the packages whose tests a mutant gets: its own, and node for the packages below node.
+// testPackages returns the packages whose tests a mutant gets: its own, node for the packages below node, and bolttest
+// for raftguard.
 func testPackages(m mutant) []string {
 	top, _, _ := strings.Cut(m.File, "/")
+	if top == "raftguard" {
+		return []string{top, "raftguard/internal/bolttest"}
+	}
 	return slices.Compact([]string{path.Dir(m.File), top})
 }
 

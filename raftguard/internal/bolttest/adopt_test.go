@@ -188,9 +188,9 @@ func openGuards(logs raft.LogStore, stable raft.StableStore) error {
 func TestPlainDataIsNoLoss(t *testing.T) {
 	s := fill(t, boltStores(t))
 	want := contents(t, s, s)
-	if err := openGuards(struct{ raft.LogStore }{raftguard.CheckedLog(s)}, raftguard.CheckedStable(s)); !errors.Is(err,
-		raftguard.ErrNotAdopted) ||
-		raftguard.IsLoss(err) {
+	layered := struct{ raft.LogStore }{raftguard.CheckedLog(s)}
+	err := openGuards(layered, raftguard.CheckedStable(s))
+	if !errors.Is(err, raftguard.ErrNotAdopted) || raftguard.IsLoss(err) {
 		t.Errorf("with a layer above CheckedLog: %v", err)
 	}
 	if err := openGuards(raftguard.CheckedLog(monotonic{s}), raftguard.CheckedStable(s)); err == nil ||

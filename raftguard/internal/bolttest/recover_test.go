@@ -23,9 +23,9 @@ func TestRecoverClusterOnCheckedStores(t *testing.T) {
 		}
 		p, conf := all[0], raft.DefaultConfig()
 		conf.LocalID, conf.Logger = p.ID, hclog.NewNullLogger()
-		must(t, raft.RecoverCluster(conf, new(tally), raftguard.CheckedLog(p.stores), raftguard.CheckedStable(p.stores),
-			p.snapshots,
-			p.transport, raft.Configuration{Servers: servers[:1]}))
+		logs, stable := raftguard.CheckedLog(p.stores), raftguard.CheckedStable(p.stores)
+		must(t, raft.RecoverCluster(conf, new(tally), logs, stable, p.snapshots, p.transport,
+			raft.Configuration{Servers: servers[:1]}))
 		all.start(t, p, true)
 		all.write(t, 20)
 	})
