@@ -12,6 +12,8 @@ const (
 	firstFaults = 28
 	// replayedFaults limits the faults of a replay, besides a saved fault and the faults near it.
 	replayedFaults = 56
+	// leastFaultJobs is the number of whole jobs that faults get with Limits.MayRunOver, however slow the host is.
+	leastFaultJobs = 4
 )
 
 // isTurnOfFaults reports whether the next job should inject faults. In a replay, faults follow the given logs.
@@ -25,9 +27,19 @@ func (s *Schedule) isTurnOfFaults(now time.Time, st State) bool {
 	return s.areFaultsBehind(now, 4)
 }
 
-// HasTimeForFaults reports whether faults have used less than a quarter of a timed search.
+// HasTimeForFaults reports whether faults have used less than a quarter of a timed search. Faults that the search still
+// owes wait for the end of Duration, so that they take no time from the other sources.
 func (s *Schedule) HasTimeForFaults(now time.Time) bool {
-	return s.Duration == 0 || 4*s.timeOf(now, Faults) < max(s.Duration, s.givenTime)
+	if s.Duration == 0 || 4*s.timeOf(now, Faults) < max(s.Duration, s.givenTime) {
+		return true
+	}
+	return s.owesFaults(now) && now.Sub(s.Began) >= s.Duration
+}
+
+// owesFaults reports whether the search has tried too few faults to end. On a busy host, a quarter of the time holds so
+// few that a machine would pass which fails on a quiet one.
+func (s *Schedule) owesFaults(now time.Time) bool {
+	return s.MayRunOver && s.uncutFaultJobs < leastFaultJobs && s.timeOf(now, Faults) < overtime
 }
 
 // IsTurnOfOldDisk reports whether an upgrade may try another start on the old version's disk. Those count as Faults,

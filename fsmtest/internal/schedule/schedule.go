@@ -34,8 +34,8 @@ type Limits struct {
 	Jobs int
 	// IsReplay is set if only the given logs are judged.
 	IsReplay bool
-	// FinishRecorded lets given logs outlast Duration.
-	FinishRecorded bool
+	// MayRunOver lets given logs and the first faults outlast Duration.
+	MayRunOver bool
 	// AfterModule is set for a native run, whose given logs come from the search of the machine's module.
 	AfterModule bool
 }
@@ -53,6 +53,8 @@ type Schedule struct {
 	endedBeforeRecording int
 	// givenTime is how long after Began a given log last ran.
 	givenTime time.Duration
+	// uncutFaultJobs counts the jobs of Faults that ended with time left, and so were not cut short.
+	uncutFaultJobs int
 }
 
 // account is the part of the budget that one source has used.
@@ -87,7 +89,12 @@ func (s *Schedule) Begin(now time.Time, source Source, steps int) {
 }
 
 // End records the end of a job.
-func (s *Schedule) End(now time.Time, source Source) { s.accounts[source].addRunning(now, -1) }
+func (s *Schedule) End(now time.Time, source Source) {
+	s.accounts[source].addRunning(now, -1)
+	if source == Faults && s.HasTimeForFaults(now) {
+		s.uncutFaultJobs++
+	}
+}
 
 // AddSteps corrects the steps of a job that has begun. n may be negative.
 func (s *Schedule) AddSteps(source Source, n int) { s.accounts[source].steps += uint64(n) }

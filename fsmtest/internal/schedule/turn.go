@@ -62,7 +62,7 @@ func (s *Schedule) Next(now time.Time, st State) (source Source, ok bool) {
 		return Grown, true
 	}
 
-	// The sources of ordinary logs share the budget. Suspects come last, since they need none.
+	// The sources of ordinary logs share the budget. Suspects and owed faults come last, since they need none.
 	mayRun := func(source Source) bool { return st.Ready[source] && s.hasBudget(now, source, st) }
 	switch {
 	case mayRun(Generated) && (!mayRun(recorded) || s.isTurnOfWalks(now, recorded, st)):
@@ -71,6 +71,8 @@ func (s *Schedule) Next(now time.Time, st State) (source Source, ok bool) {
 		return recorded, true
 	case st.Ready[Suspects]:
 		return Suspects, true
+	case st.Ready[Faults] && s.owesFaults(now):
+		return Faults, true
 	}
 	return 0, false
 }

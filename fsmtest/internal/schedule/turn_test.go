@@ -121,6 +121,20 @@ func TestFaultsGetAQuarterOfTheTime(t *testing.T) {
 	}
 }
 
+func TestASlowHostStillTriesItsFaults(t *testing.T) {
+	for jobTime, want := range map[time.Duration]string{
+		time.Second:      "mfmmmfmmmfmmmfmmmfmmmfmmmfmmmfm",
+		10 * time.Second: "mfmmffff", // the first job of faults outlasts their quarter, and so is cut short
+		6 * time.Minute:  "mff",      // overtime has an end
+	} {
+		turns := fakeSearch{limits: Limits{Duration: 30 * time.Second, MayRunOver: true}, jobTime: jobTime,
+			jobs: map[Source]int{Mixed: endless, Faults: endless}}.turns()
+		if turns != want {
+			t.Errorf("with jobs of %v: got %s, want %s", jobTime, turns, want)
+		}
+	}
+}
+
 func TestALimitOfStepsIgnoresTheClock(t *testing.T) {
 	f := fakeSearch{limits: Limits{Steps: 1000},
 		jobs: map[Source]int{Given: 9, Mixed: endless, Generated: endless, Grown: 1, Faults: endless}}
