@@ -138,8 +138,6 @@ func (s *search) samples() runner.Samples {
 // corpusEntry is a sequence in a worker's corpus. Its last step reached new coverage.
 type corpusEntry struct {
 	trace *sequence.Trace
-	// serial is the number of entries that the worker had added before this one.
-	serial int
 	// after is the saved state after the sequence. It is nil if the state was not saved, or was evicted.
 	after *runner.State
 	// beforeCall is the saved state before the sequence's last call. It is nil whenever after is.
@@ -164,9 +162,7 @@ func (w *worker) addEntry(all, own novelty) {
 		return
 	}
 
-	e := &corpusEntry{trace: w.Trace, novelty: all, userNovelty: own, seeded: w.seeding}
-	e.serial = w.addedEntries
-	w.addedEntries++
+	e := &corpusEntry{trace: w.Trace, novelty: all, userNovelty: own, seeded: w.seeding && !w.seedsAreUnsaved}
 	if w.generator.typed != nil {
 		e.variety = w.generator.typed.Variety(w.Calls)
 	}
@@ -184,6 +180,8 @@ func (w *worker) addEntry(all, own novelty) {
 		w.corpus[i] = e
 	}
 	w.shownEntries.Store(uint64(len(w.corpus)))
+	w.latestEntry = e
+	w.twins.enqueue(e)
 
 	if e.novelty == newEdge {
 		w.workAtLastEdge = w.Work

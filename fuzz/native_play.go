@@ -68,10 +68,10 @@ func (nw *nativeWorker) upgrade(a *runner.App) error {
 // apply is like worker.step. But a new corpus entry is saved to the folder only if no other worker has reached its
 // code, since a nativeWorker has not run the files that the folder has already.
 func (nw *nativeWorker) apply(s sequence.Step) error {
-	entries, edges := len(nw.corpus), nw.search.coverage.count()
+	latest, edges := nw.latestEntry, nw.search.coverage.count()
 	err := nw.step(s)
-	if len(nw.corpus) > entries {
-		nw.corpus[entries].seeded = nw.search.coverage.count() == edges
+	if nw.latestEntry != latest {
+		nw.latestEntry.seeded = nw.search.coverage.count() == edges
 	}
 
 	hasSucceeded := nw.Calls != nil && nw.Calls.Label == s.Label

@@ -80,15 +80,13 @@ func (s *search) classifyViolation(v *runner.Failure, found *firstFindings) erro
 // repeatRefusals runs the failures of the first search as seeds, since a sequence may have a refused value without
 // needing it.
 func (w *worker) repeatRefusals() (err error) {
+	w.seedsAreUnsaved = true
+	defer func() { w.seedsAreUnsaved = false }()
+
 	// There is no limit on work: asking the module about values adds work, and must not end a seed before its failure.
-	seeds, before := w.search.firstSearch.steps, len(w.corpus)
+	seeds := w.search.firstSearch.steps
 	for i := 0; i < len(seeds) && err == nil && !w.done(); i++ {
 		err = w.runSequence(1<<62, func() error { return w.replaySeed(seeds[i]) })
-	}
-
-	// Unlike other seeds, these are in no file yet.
-	for _, e := range w.corpus[before:] {
-		e.seeded = false
 	}
 	return err
 }

@@ -56,8 +56,6 @@ type twinCheck struct {
 	// queue has two stacks of corpus entries that are still to be checked. The second has the entries with new edges,
 	// and is emptied first.
 	queue [2][]*sequence.Trace
-	// queued is the worker's addedEntries when queue was last filled.
-	queued int
 	// covered has the traces that need no check, since they end shortly before a checked trace ends. It is nil for the
 	// check of snapshots, which are tried at the end of an entry.
 	covered map[*sequence.Trace]bool
@@ -158,7 +156,7 @@ func (t *twinScheduler) afterSequence() error {
 
 		// Corpus entries come first. The sequence that has just ended is checked only if work is left after them.
 		for ended := t.w.Trace; c.spent < share && !t.w.done(); {
-			trace, isNew := c.next(t.w)
+			trace, isNew := c.next()
 			if trace == nil {
 				trace, ended = ended, nil
 			}
@@ -180,7 +178,7 @@ func (t *twinScheduler) finish() error {
 		limit := c.spent + max(c.spent/2, seedWork)
 		for first := c.spent == 0; !c.brief && c.spent < limit && !t.ended(); first = false {
 			// Even the shortest search checks something.
-			trace, isNew := c.next(t.w)
+			trace, isNew := c.next()
 			if trace == nil && !first {
 				break
 			}
@@ -200,23 +198,20 @@ func (t *twinScheduler) ended() bool {
 	return t.w.search.stepLimit.Load() == 0 || t.w.foundEnough()
 }
 
+// enqueue gives a new corpus entry to each check.
+func (t *twinScheduler) enqueue(e *corpusEntry) {
+	urgent := 0
+	if e.novelty == newEdge {
+		urgent = 1
+	}
+	for _, c := range t.checks {
+		c.queue[urgent] = append(c.queue[urgent], e.trace)
+	}
+}
+
 // next returns a corpus entry that was not checked yet, or nil. It prefers entries with a new edge, which have isNew
 // set, and then those that were queued last.
-func (c *twinCheck) next(w *worker) (_ *sequence.Trace, isNew bool) {
-	// In a full corpus, a new entry may be at any index.
-	if c.queued < w.addedEntries {
-		for _, e := range w.corpus {
-			urgent := 0
-			if e.novelty == newEdge {
-				urgent = 1
-			}
-			if e.serial >= c.queued {
-				c.queue[urgent] = append(c.queue[urgent], e.trace)
-			}
-		}
-		c.queued = w.addedEntries
-	}
-
+func (c *twinCheck) next() (_ *sequence.Trace, isNew bool) {
 	for urgent := 1; urgent >= 0; urgent-- {
 		for queue := &c.queue[urgent]; len(*queue) > 0; {
 			trace := (*queue)[len(*queue)-1]

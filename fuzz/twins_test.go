@@ -2,6 +2,7 @@ package fuzz
 
 import (
 	"context"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/verdict"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fuzz/generate"
 	"github.com/lockstep-raft/lockstep/fuzz/runner"
 	"github.com/lockstep-raft/lockstep/fuzz/sequence"
 	"github.com/lockstep-raft/lockstep/fuzz/twin"
@@ -105,15 +107,20 @@ func TestSecondEntryOfAMapIsRewarded(t *testing.T) {
 }
 
 func TestAnEntryOfAFullCorpusIsChecked(t *testing.T) {
-	w := &worker{corpus: []*corpusEntry{{serial: 0}, {serial: 1}}, addedEntries: 2}
-	c := &twinCheck{queued: 2}
+	c, random := &twinCheck{}, rand.New(rand.NewPCG(1, 1))
+	w := &worker{Runner: &runner.Runner{Trace: new(sequence.Trace)}, search: &search{},
+		twins:     &twinScheduler{checks: []*twinCheck{c}},
+		generator: &stepGenerator{valueGenerator: &valueGenerator{Generator: &generate.Generator{Rand: random}}}}
+	w.index = w.search.options.Jobs // a native worker saves no states, and so needs no program
+	for range maxCorpusEntries {
+		w.corpus = append(w.corpus, &corpusEntry{})
+	}
 
-	replacement := &corpusEntry{trace: new(sequence.Trace), serial: 2}
-	w.corpus[0], w.addedEntries = replacement, 3
-	if trace, _ := c.next(w); trace != replacement.trace {
+	w.addEntry(newEdge, newEdge)
+	if trace, _ := c.next(); trace != w.Trace {
 		t.Error("the new entry is not checked")
 	}
-	if trace, _ := c.next(w); trace != nil {
+	if trace, _ := c.next(); trace != nil {
 		t.Error("an entry is checked twice")
 	}
 }

@@ -46,8 +46,8 @@ type worker struct {
 	translator *jsonTranslator
 
 	corpus []*corpusEntry
-	// addedEntries counts the entries that were added to corpus, including those that others have replaced.
-	addedEntries int
+	// latestEntry is the entry that was added last. In a full corpus, it may be at any index.
+	latestEntry *corpusEntry
 	// resumePoints has the saved states at which the strategy typedCalls resumes.
 	resumePoints resumePoints
 	// onNewEdge holds the functions that are called with each entry that has reached a new edge.
@@ -62,6 +62,8 @@ type worker struct {
 	latestFresh *sequence.Trace
 	// seeding is set until the opening sequence and those from the workload and the corpus folder have run.
 	seeding bool
+	// seedsAreUnsaved is set while seeds run that are in no file yet, so that saveCorpus does not omit their entries.
+	seedsAreUnsaved bool
 	// base is the state in which sequences start: the state after the workload, or else the initial state.
 	base *runner.State
 	// withoutWorkload is set while a sequence runs without the workload. Such a sequence may not enter the corpus.
