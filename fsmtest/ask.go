@@ -151,7 +151,7 @@ func (rn *runner) checkCalls(c *cluster, s script) *finding {
 		return nil
 	}
 	return &finding{check: linearizabilityCheck, where: inAnswers, script: s, call: wrong.request,
-		differences: rn.visibleInAnswers(image.Differences(wrong.want, wrong.answer))}
+		differences: rn.differences(answerRoot, nil, wrong.want, wrong.answer)}
 }
 
 // describeCall returns the text that a report appends to step number at: which replica answered the step's client

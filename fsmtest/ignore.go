@@ -59,14 +59,12 @@ func prefixMatches(path, pattern []string) bool {
 	return true
 }
 
-// visible filters differences in the machines' memory, dropping those that Options.Ignore covers.
-func (rn *runner) visible(found []image.Difference) []image.Difference {
-	return slices.DeleteFunc(found, func(d image.Difference) bool { return rn.ignores("", d) })
-}
-
-// visibleInAnswers filters differences in responses, dropping those that Options.Ignore covers.
-func (rn *runner) visibleInAnswers(found []image.Difference) []image.Difference {
-	return slices.DeleteFunc(found, func(d image.Difference) bool { return rn.ignores(answerRoot, d) })
+// differences returns the differences between a and b that are neither noise in known, nor covered by Options.Ignore.
+// root is answerRoot for two responses, and "" for memory.
+func (rn *runner) differences(root string, known noise, a, b *image.Image) []image.Difference {
+	return image.DifferencesExcept(a, b, func(d image.Difference) bool {
+		return known[root+d.Kind] || rn.ignores(root, d)
+	})
 }
 
 // ignores reports whether Options.Ignore covers the difference d. root is prefixed to d's path: answerRoot for a

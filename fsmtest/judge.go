@@ -31,7 +31,7 @@ func (rn *runner) judge(w *check, s script, base, other *outcome, known noise) *
 		}
 		return f
 	}
-	memory := rn.visible(known.filter("", image.Differences(base.cut, other.cut)))
+	memory := rn.differences("", known, base.cut, other.cut)
 	if len(memory) > 0 && !w.memoryOnlyIsNote {
 		return found(inMemory, memory)
 	}
@@ -39,13 +39,13 @@ func (rn *runner) judge(w *check, s script, base, other *outcome, known noise) *
 		if s.entries[i].membership {
 			continue
 		}
-		if d := rn.visibleInAnswers(known.filter("answer", image.Differences(base.answers[i], other.answers[i]))); len(d) > 0 {
+		if d := rn.differences(answerRoot, known, base.answers[i], other.answers[i]); len(d) > 0 {
 			f := found(inAnswers, d)
 			f.entry = i
 			return f
 		}
 	}
-	end := rn.visible(known.filter("", image.Differences(base.end, other.end)))
+	end := rn.differences("", known, base.end, other.end)
 	if len(end) > 0 && !w.memoryOnlyIsNote {
 		return found(inFinalMemory, end)
 	}
@@ -68,7 +68,7 @@ func (rn *runner) judgeSnapshots(w *check, base, other *outcome, known noise, fo
 		return nil
 	}
 	a, b := rn.restoredImage(base.finalSnapshot), rn.restoredImage(other.finalSnapshot)
-	if d := rn.visible(known.filter("", image.Differences(a, b))); len(d) > 0 {
+	if d := rn.differences("", known, a, b); len(d) > 0 {
 		return found(inSnapshot, d)
 	}
 	if w.name != "again" {
@@ -142,6 +142,11 @@ func (n noise) learn(a, b *outcome) {
 	for i := range a.answers {
 		n.add("answer", image.Differences(a.answers[i], b.answers[i]))
 	}
+}
+
+// explains reports whether all differences between two images of memory are noise.
+func (n noise) explains(a, b *image.Image) bool {
+	return len(image.DifferencesExcept(a, b, func(d image.Difference) bool { return n[d.Kind] })) == 0
 }
 
 func (n noise) filter(where string, found []image.Difference) []image.Difference {

@@ -84,7 +84,7 @@ func (s *linearizer) search(sum uint64, model Model) bool {
 		answer := s.runner.rule.Reply(model.Do(bytes.Clone(c.operation)))
 		after := s.runner.stateOf(model)
 		switch {
-		case c.answer != nil && len(s.runner.visibleInAnswers(image.Differences(answer, c.answer))) > 0:
+		case c.answer != nil && len(s.runner.differences(answerRoot, nil, answer, c.answer)) > 0:
 			if len(s.order) > s.best && c.ended == next {
 				s.best, s.mismatch = len(s.order), mismatch{c, answer}
 			}

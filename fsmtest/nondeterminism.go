@@ -90,7 +90,7 @@ func (rn *runner) findLateWrite(s script) *finding {
 		known, rested := maps.Clone(idle), rn.restoredImage(after)
 		// Ignore values that differ in every snapshot, such as a timestamp.
 		known.add("", image.Differences(rested, rn.restoredImage(out.finalSnapshot)))
-		if d := rn.visible(known.filter("", image.Differences(rn.restoredImage(before), rested))); len(d) > 0 {
+		if d := rn.differences("", known, rn.restoredImage(before), rested); len(d) > 0 {
 			return &finding{check: lateWriteCheck, where: inSnapshot, differences: d, script: begin}
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
@@ -83,7 +82,7 @@ func unseenFinding(w *check, s script, base, other *outcome) *finding {
 func (rn *runner) explained(base, other, alike *outcome) bool {
 	always := noise{}
 	always.add("", image.Differences(base.end, alike.end))
-	if len(always.filter("", image.Differences(base.end, other.end))) == 0 {
+	if always.explains(base.end, other.end) {
 		return false
 	}
 	added, changed := len(base.finalSnapshot)-len(rn.runScript(script{}, variant{}).finalSnapshot), len(base.finalSnapshot)-len(other.finalSnapshot)
@@ -170,9 +169,10 @@ func (rn *runner) recordCoverage(s script, out *outcome) {
 	}
 	a, b, always := rn.runScript(script{}, variant{}), rn.runScript(script{}, variant{}), noise{}
 	always.add("", image.Differences(a.end, b.end))
-	changes := always.filter("", slices.Concat(image.Differences(a.end, out.cut), image.Differences(a.end, out.end)))
-	rn.coverage.ignoredChange = rn.coverage.ignoredChange || len(changes) > 0
-	rn.coverage.memoryChange = len(rn.visible(changes)) > 0
+	for _, state := range []*image.Image{out.cut, out.end} {
+		rn.coverage.ignoredChange = rn.coverage.ignoredChange || !always.explains(a.end, state)
+		rn.coverage.memoryChange = rn.coverage.memoryChange || len(rn.differences("", always, a.end, state)) > 0
+	}
 	rn.coverage.snapshotChange = rn.coverage.snapshotChange || histogramOf(a.finalSnapshot) != histogramOf(out.finalSnapshot)
 }
 

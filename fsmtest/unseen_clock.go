@@ -113,7 +113,7 @@ func groupsDiffer(a, b []*outcome) (differ, judged bool) {
 	// Memory that the other checks have let pass, such as an ignored field, may be what the snapshots differ in.
 	always := noise{}
 	always.add("", image.Differences(a[0].end, a[1].end))
-	differ = between > 2*within && len(always.filter("", image.Differences(a[0].end, b[0].end))) == 0
+	differ = between > 2*within && always.explains(a[0].end, b[0].end)
 	return differ, differ || within+between == 0
 }
 
@@ -132,7 +132,7 @@ func (rn *runner) findUnseenVariation(s script) *finding {
 		a, b = rn.runScript(s, variant{settle: delayed.settle}), rn.runScript(s, variant{})
 		fromA, fromB := rn.resave(a.finalSnapshot), rn.resave(b.finalSnapshot)
 		if !sameContents(emptyA, empty) || sameContents(a, b) || !sameContents(a, fromA) || !sameContents(b, fromB) ||
-			len(a.finalSnapshot)%databasePage == 0 || len(always.filter("", image.Differences(fromA.end, fromB.end))) > 0 {
+			len(a.finalSnapshot)%databasePage == 0 || !always.explains(fromA.end, fromB.end) {
 			return nil
 		}
 	}

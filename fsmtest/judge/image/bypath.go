@@ -2,10 +2,13 @@ package image
 
 import "slices"
 
-// maxListedSteps bounds the sum of the lengths of the paths that Differences lists. Shared objects can have
-// exponentially many paths. The bound must be high, since the caller drops differences afterwards, and those must not
-// use it up.
-const maxListedSteps = 1 << 20
+const (
+	// maxListedSteps bounds the sum of the lengths of the paths that Differences lists.
+	maxListedSteps = 1 << 20
+	// maxRepeats bounds how often Differences compares shared objects again, since they can have exponentially many
+	// paths. After that, a difference inside such an object counts only at its first path.
+	maxRepeats = 1 << 16
+)
 
 // Differences lists the deepest paths at which a and b differ, up to maxListedSteps. It is like Distinct, for a
 // caller that accepts differences by their Path, so that one path cannot stand for another:
@@ -16,7 +19,13 @@ const maxListedSteps = 1 << 20
 //   - Differences in goleveldb are left out.
 //   - The indexes of a table are compared even if its rows differ. A row's difference is listed only at the row.
 func Differences(a, b *Image) []Difference {
-	d := differ{byPath: true, entered: map[visit]bool{}}
+	return DifferencesExcept(a, b, func(Difference) bool { return false })
+}
+
+// DifferencesExcept is Differences without those that the caller accepts. They do not count against maxListedSteps, so
+// they cannot crowd out any other.
+func DifferencesExcept(a, b *Image, isAccepted func(Difference) bool) []Difference {
+	d := differ{byPath: true, isAccepted: isAccepted, entered: map[visit]bool{}}
 	d.compare(Difference{Before: a, After: b, Stored: a.is(storeRoot) || b.is(storeRoot)})
 	return d.list
 }

@@ -48,14 +48,29 @@ func TestDifferencesListsEveryPath(t *testing.T) {
 	}
 }
 
-// The number of paths doubles with each level.
-func TestDifferencesIsBounded(t *testing.T) {
-	diamonds := func(leaf any) any {
-		for range 60 {
-			leaf = &[2]any{leaf, leaf}
-		}
-		return leaf
+// diamonds returns a value in which the number of paths to leaf doubles with each of 60 levels.
+func diamonds(leaf any) any {
+	for range 60 {
+		leaf = &[2]any{leaf, leaf}
 	}
+	return leaf
+}
+
+func TestAcceptedDifferencesCrowdOutNoOther(t *testing.T) {
+	type machine struct {
+		cache any
+		total int
+	}
+	before, _ := ownRule().Read(machine{diamonds(1), 1})
+	after, _ := ownRule().Read(machine{diamonds(2), 2})
+
+	found := DifferencesExcept(before, after, func(d Difference) bool { return strings.HasPrefix(d.Path, ".cache") })
+	if len(found) != 1 || found[0].Path != ".total" {
+		t.Errorf("got %d differences, want only that of total", len(found))
+	}
+}
+
+func TestDifferencesIsBounded(t *testing.T) {
 	if got := len(pathsOf(ownRule(), diamonds(1), diamonds(2))); got != maxListedSteps/60+1 {
 		t.Errorf("got %d paths", got)
 	}

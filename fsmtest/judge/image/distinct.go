@@ -31,11 +31,15 @@ func Distinct(a, b *Image) []Difference {
 type differ struct {
 	// byPath is set for Differences, whose comment lists the effects.
 	byPath bool
+	// isAccepted reports whether a difference stays out of list. It is set with byPath.
+	isAccepted func(Difference) bool
 
 	// list is the result of Distinct and Differences.
 	list []Difference
 	// listedSteps is the sum of the lengths of the paths in list. Only Differences sets it.
 	listedSteps int
+	// repeats counts the comparisons of pairs that were compared before. Only Differences sets it.
+	repeats int
 	// found counts all differences, listed or not.
 	found int
 	// counts has the number of differences in each group. Only Distinct uses it.
@@ -91,10 +95,13 @@ func (d *differ) compare(at Difference) {
 
 	// A shared pair is compared once. Differences compares it again at each path, if it differs.
 	here := visit{before: a, after: b, stored: at.Stored, inCollection: at.inCollection}
-	if differs, ok := d.entered[here]; ok && !(differs && d.byPath) {
-		if differs {
-			d.found++
-		}
+	switch differs, wasCompared := d.entered[here]; {
+	case differs && d.byPath && d.repeats < maxRepeats:
+		d.repeats++
+	case differs:
+		d.found++
+		return
+	case wasCompared:
 		return
 	}
 
@@ -192,8 +199,10 @@ func (d *differ) report(at Difference) {
 	d.found++
 	if d.byPath {
 		at.Path = strings.Join(d.steps, "")
-		d.list = append(d.list, at)
-		d.listedSteps += len(d.steps)
+		if !d.isAccepted(at) {
+			d.list = append(d.list, at)
+			d.listedSteps += len(d.steps)
+		}
 		return
 	}
 	if d.each != nil {
