@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/lockstep-raft/lockstep/internal/text/plural"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
@@ -61,10 +62,8 @@ func Count(n uint64, noun string) string {
 	for i := len(digits) - 3; i > 0; i -= 3 {
 		digits = digits[:i] + "," + digits[i:]
 	}
-	if stem, y := strings.CutSuffix(noun, "y"); y && n != 1 {
-		noun = stem + "ies"
-	} else if n != 1 && noun != "" {
-		noun += "s"
+	if noun == "" {
+		return digits
 	}
-	return strings.TrimSpace(digits + " " + noun)
+	return digits + " " + plural.Word(n, noun, plural.Form(noun))
 }
