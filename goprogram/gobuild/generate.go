@@ -104,6 +104,7 @@ func (g *generator) addCopies(from fs.FS, root string) error {
 	for name, text := range sources {
 		switch needed := optionalFiles[name]; {
 		case needed != "" && !g.IsStandard(needed):
+			// The program does not import the package that this file supports.
 		case slices.Contains(runtimeFiles, name) && !g.settings.isSupported():
 			g.files[filepath.Join(dir, "guest/unsupported.go")] = g.settings.unsupportedFile()
 		default:
