@@ -6,7 +6,7 @@ import "time"
 // otherwise judge too little to give a verdict.
 
 const (
-	// overtime is how long Limits.MayRunOver may extend a search.
+	// overtime is how long Limits.FinishRecorded may extend a search, and how long the faults that it owes may.
 	overtime = 10 * time.Minute
 	// firstMixTime is how long a native run may outlast Duration to judge its first mix. A single call may hang for
 	// that long.
@@ -47,14 +47,14 @@ func (s *Schedule) deadline(now time.Time, source Source, p Progress) time.Durat
 	switch {
 	case s.AfterModule && !p.HasMixed: // a native run is short, and a busy host must not make it useless
 		return s.Duration + firstMixTime
-	case source == Given && s.MayRunOver:
+	case source == Given && s.FinishRecorded:
 		return s.Duration + s.recordingTime + overtime
 	case source == Given: // neither walks nor the wait for the recording take the time of given logs
 		return s.Duration + s.recordingTime + min(s.timeOf(now, Generated), s.Duration)
 	case source == Grown: // that job begins late, and has shown nothing until it ends
 		return max(s.Duration, s.givenTime, s.recordingTime) + s.Duration/2
 	// The other sources get a third of Duration even if the given logs have used up the time.
-	case s.MayRunOver, s.recordingTime > 0:
+	case s.FinishRecorded, s.recordingTime > 0:
 		return max(s.Duration, s.givenTime+s.Duration/3)
 	}
 	return s.Duration

@@ -36,9 +36,10 @@ func TestDeadlines(t *testing.T) {
 		"a given log after long walks":  {source: Given, used: map[Source]int{Generated: 200}, want: 120},
 		"a given log after a recording": {source: Given, recording: 100, want: 160},
 		"the first recorded log":        {source: Given, recording: 100, hasNoEndedLog: true, want: never},
-		"a given log that must finish":  {limits: Limits{MayRunOver: true}, source: Given, want: 660},
-		"a mix after all given logs":    {limits: Limits{MayRunOver: true}, source: Mixed, lastGiven: 300, want: 320},
-		"a mix after a recording":       {source: Mixed, recording: 100, lastGiven: 110, want: 130},
+		"a given log that must finish":  {limits: Limits{FinishRecorded: true}, source: Given, want: 660},
+		"a mix after all given logs": {limits: Limits{FinishRecorded: true}, source: Mixed, lastGiven: 300,
+			want: 320},
+		"a mix after a recording": {source: Mixed, recording: 100, lastGiven: 110, want: 130},
 
 		"large states":                  {source: Grown, want: 90},
 		"large states after given logs": {source: Grown, lastGiven: 100, want: 130},

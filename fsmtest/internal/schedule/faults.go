@@ -12,14 +12,16 @@ const (
 	firstFaults = 28
 	// replayedFaults limits the faults of a replay, besides a saved fault and the faults near it.
 	replayedFaults = 56
-	// leastFaultJobs is the number of whole jobs that faults get with Limits.MayRunOver, however slow the host is.
-	leastFaultJobs = 4
+	// timePerOwedFault is the part of Limits.Duration for which a search owes one fault, up to maxOwedFaults.
+	timePerOwedFault = 500 * time.Millisecond
+	// maxOwedFaults is what the default search of 30 seconds owes.
+	maxOwedFaults = 60
 )
 
 // isTurnOfFaults reports whether the next job should inject faults. In a replay, faults follow the given logs.
 func (s *Schedule) isTurnOfFaults(now time.Time, st State) bool {
 	switch {
-	case !s.HasTimeForFaults(now):
+	case !s.isInQuarterOfFaults(now):
 		return false
 	case s.IsReplay:
 		return !st.Ready[Given] && s.accounts[Faults].steps < replayedFaults
@@ -27,19 +29,21 @@ func (s *Schedule) isTurnOfFaults(now time.Time, st State) bool {
 	return s.areFaultsBehind(now, 4)
 }
 
-// HasTimeForFaults reports whether faults have used less than a quarter of a timed search. Faults that the search still
-// owes wait for the end of Duration, so that they take no time from the other sources.
+// HasTimeForFaults reports whether a running job may try another fault.
 func (s *Schedule) HasTimeForFaults(now time.Time) bool {
-	if s.Duration == 0 || 4*s.timeOf(now, Faults) < max(s.Duration, s.givenTime) {
-		return true
-	}
-	return s.owesFaults(now) && now.Sub(s.Began) >= s.Duration
+	return s.isInQuarterOfFaults(now) || (!s.owedFaultsBegan.IsZero() && s.owesFaults(now))
 }
 
-// owesFaults reports whether the search has tried too few faults to end. On a busy host, a quarter of the time holds so
-// few that a machine would pass which fails on a quiet one.
+// isInQuarterOfFaults reports whether faults have used less than a quarter of a timed search.
+func (s *Schedule) isInQuarterOfFaults(now time.Time) bool {
+	return s.Duration == 0 || 4*s.timeOf(now, Faults) < max(s.Duration, s.givenTime)
+}
+
+// owesFaults reports whether a timed search has tried too few faults to end. On a busy host, a quarter of the time
+// holds so few that a machine would pass which fails on a quiet one.
 func (s *Schedule) owesFaults(now time.Time) bool {
-	return s.MayRunOver && s.uncutFaultJobs < leastFaultJobs && s.timeOf(now, Faults) < overtime
+	isOver := !s.owedFaultsBegan.IsZero() && now.Sub(s.owedFaultsBegan) >= overtime
+	return !isOver && s.triedFaults < min(int(s.Duration/timePerOwedFault), maxOwedFaults)
 }
 
 // IsTurnOfOldDisk reports whether an upgrade may try another start on the old version's disk. Those count as Faults,

@@ -34,8 +34,8 @@ type Limits struct {
 	Jobs int
 	// IsReplay is set if only the given logs are judged.
 	IsReplay bool
-	// MayRunOver lets given logs and the first faults outlast Duration.
-	MayRunOver bool
+	// FinishRecorded lets given logs outlast Duration.
+	FinishRecorded bool
 	// AfterModule is set for a native run, whose given logs come from the search of the machine's module.
 	AfterModule bool
 }
@@ -53,8 +53,10 @@ type Schedule struct {
 	endedBeforeRecording int
 	// givenTime is how long after Began a given log last ran.
 	givenTime time.Duration
-	// uncutFaultJobs counts the jobs of Faults that ended with time left, and so were not cut short.
-	uncutFaultJobs int
+	// triedFaults counts the calls of NoteFault.
+	triedFaults int
+	// owedFaultsBegan is when the other sources had ended with too few faults tried, or zero.
+	owedFaultsBegan time.Time
 }
 
 // account is the part of the budget that one source has used.
@@ -89,12 +91,7 @@ func (s *Schedule) Begin(now time.Time, source Source, steps int) {
 }
 
 // End records the end of a job.
-func (s *Schedule) End(now time.Time, source Source) {
-	s.accounts[source].addRunning(now, -1)
-	if source == Faults && s.HasTimeForFaults(now) {
-		s.uncutFaultJobs++
-	}
-}
+func (s *Schedule) End(now time.Time, source Source) { s.accounts[source].addRunning(now, -1) }
 
 // AddSteps corrects the steps of a job that has begun. n may be negative.
 func (s *Schedule) AddSteps(source Source, n int) { s.accounts[source].steps += uint64(n) }
@@ -116,6 +113,9 @@ func (s *Schedule) NoteRecording(now time.Time, ended int) {
 
 // NoteGiven records that a given log is still being judged.
 func (s *Schedule) NoteGiven(now time.Time) { s.givenTime = now.Sub(s.Began) }
+
+// NoteFault records that a fault was tried.
+func (s *Schedule) NoteFault() { s.triedFaults++ }
 
 // Spent returns the share of the search that is over, from 0 to 1. It is 0 for a search without a limit.
 func (s *Schedule) Spent(now time.Time) (share float64) {

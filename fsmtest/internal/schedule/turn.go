@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/check"
@@ -72,6 +73,7 @@ func (s *Schedule) Next(now time.Time, st State) (source Source, ok bool) {
 	case st.Ready[Suspects]:
 		return Suspects, true
 	case st.Ready[Faults] && s.owesFaults(now):
+		s.owedFaultsBegan = cmp.Or(s.owedFaultsBegan, now)
 		return Faults, true
 	}
 	return 0, false

@@ -13,7 +13,7 @@ type fakeSearch struct {
 	state  State
 	// jobs has the number of jobs that each source can supply.
 	jobs map[Source]int
-	// jobTime is the time of each job, which counts as ten steps.
+	// jobTime is the time of each job, which counts as ten steps, or tries ten faults.
 	jobTime   time.Duration
 	losesLogs bool
 }
@@ -44,6 +44,9 @@ func (f fakeSearch) turns() string {
 		s.Begin(now, source, 10)
 		now = now.Add(f.jobTime)
 		s.End(now, source)
+		for i := 0; source == Faults && i < 10; i++ {
+			s.NoteFault()
+		}
 
 		st.HasLikelyViolation = false
 		if f.losesLogs {
@@ -122,16 +125,36 @@ func TestFaultsGetAQuarterOfTheTime(t *testing.T) {
 }
 
 func TestASlowHostStillTriesItsFaults(t *testing.T) {
-	for jobTime, want := range map[time.Duration]string{
-		time.Second:      "mfmmmfmmmfmmmfmmmfmmmfmmmfmmmfm",
-		10 * time.Second: "mfmmffff", // the first job of faults outlasts their quarter, and so is cut short
-		6 * time.Minute:  "mff",      // overtime has an end
+	const halfMinute = 30 * time.Second
+	for name, c := range map[string]struct {
+		limits  Limits
+		jobTime time.Duration
+		want    string
+	}{
+		"a quick host owes none":  {Limits{Duration: halfMinute}, time.Second, "mfmmmfmmmfmmmfmmmfmmmfmmmfmmmfm"},
+		"they follow the mixes":   {Limits{Duration: halfMinute}, 10 * time.Second, "mfmmfffff"},
+		"a short search owes few": {Limits{Duration: 10 * time.Second}, 10 * time.Second, "mff"},
+		"overtime has an end":     {Limits{Duration: halfMinute, Jobs: 8}, 6 * time.Minute, "mfff"},
 	} {
-		turns := fakeSearch{limits: Limits{Duration: 30 * time.Second, MayRunOver: true}, jobTime: jobTime,
-			jobs: map[Source]int{Mixed: endless, Faults: endless}}.turns()
-		if turns != want {
-			t.Errorf("with jobs of %v: got %s, want %s", jobTime, turns, want)
+		f := fakeSearch{limits: c.limits, jobTime: c.jobTime, jobs: map[Source]int{Mixed: endless, Faults: endless}}
+		if got := f.turns(); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
+	}
+}
+
+func TestAJobOfOwedFaultsIsNotCutShort(t *testing.T) {
+	s := Schedule{Duration: time.Second, Began: start}
+	s.Begin(at(0), Faults, 1)
+	s.End(at(5), Faults)
+	s.Next(at(5), State{Ready: map[Source]bool{Faults: true}})
+
+	tried := 0
+	for ; s.HasTimeForFaults(at(6)) && tried < 10; tried++ {
+		s.NoteFault()
+	}
+	if tried != 2 {
+		t.Errorf("a search of a second has tried %d faults, want 2", tried)
 	}
 }
 

@@ -71,11 +71,13 @@ func (fs *faults) run(j *judge, next job) error {
 	return in.trySome(faultsPerJob)
 }
 
-// mayContinue reports whether there is time for another fault. It also updates the display of progress.
+// mayContinue counts a fault that was tried, and reports whether there is time for another. It also updates the display
+// of progress.
 func (fs *faults) mayContinue() bool {
 	s := fs.search
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.schedule.NoteFault()
 	s.reportProgress()
 	return fs.hangs < maxFaultHangs && s.schedule.HasTimeForFaults(time.Now())
 }

@@ -17,9 +17,8 @@ type Options struct {
 	Steps uint64
 	// Duration ends the search after so much time. 0 means no limit.
 	Duration time.Duration
-	// MayRunOver lets the search outlast Duration until it has judged all given logs, and has tried its first faults.
-	// Each of the two may take up to ten minutes.
-	MayRunOver bool
+	// FinishRecorded lets the search outlast Duration, by up to ten minutes, until it has judged all given logs.
+	FinishRecorded bool
 	// Recording delivers, once, the logs of the unit tests that are still being recorded. They replace the stale logs
 	// of an earlier recording. A pass waits for them. It may be nil.
 	Recording <-chan []fsmlog.Log

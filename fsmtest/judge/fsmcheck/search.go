@@ -81,7 +81,7 @@ func newSearch(p *fsmprogram.Program, logs []fsmlog.Log, o Options) *search {
 	s.ledger = newLedger(p, s.options)
 	s.mixer = fsmlog.NewMixer(s.inputs, o.Steps)
 	s.schedule = schedule.Schedule{Began: time.Now(), Steps: o.Steps, Duration: o.Duration,
-		Jobs: o.Jobs, IsReplay: o.isReplay, MayRunOver: o.MayRunOver, AfterModule: o.AfterModule}
+		Jobs: o.Jobs, IsReplay: o.isReplay, FinishRecorded: o.FinishRecorded, AfterModule: o.AfterModule}
 	s.sources = newSources(s)
 	s.tally = newTally(p, s.options, s.inputs)
 	s.given.add(logs)

@@ -148,7 +148,7 @@ func (s *NativeRun) judgeUpgrade(ctx context.Context, r *run, a *runner.App) {
 // widenLimits raises the limits until all logs of the old version fit. The user may have chosen the limits for the
 // module's search, and they must not leave the upgrade undecided.
 func (u *upgradeRun) widenLimits() {
-	u.limits.MayRunOver = true
+	u.limits.FinishRecorded = true
 	if u.limits.Steps > 0 {
 		u.limits.Steps = max(u.limits.Steps, uint64(countEntries(u.checks.OldLogs)))
 	}

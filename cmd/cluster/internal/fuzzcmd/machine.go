@@ -31,7 +31,7 @@ func (o *fuzzOptions) runNativeMachine(c *cobra.Command, cfg Config, machine fsm
 	s := &fsmcmd.Search{Machine: machine, Corpus: o.corpus, Replays: o.replays, NoUnitTests: o.spec.NoUnitTests,
 		SearchCommand: c.CommandPath() + testcmd.GivenFlags(c)}
 	s.Options = cfg.judgeOptions()
-	s.Options.MayRunOver = !changed("duration") && !changed("steps")
+	s.Options.FinishRecorded = !changed("duration") && !changed("steps")
 	s.Options.NeedAllKinds = cfg.FailOn.Has(sequence.ProblemNeverSucceeded)
 	s.Listener = out.machineListener()
 	s.Built = func(id string) { o.shard.IdentifyMachine(machine.Name, id) }
