@@ -106,17 +106,22 @@ func TestSecondEntryOfAMapIsRewarded(t *testing.T) {
 	}
 }
 
-func TestAnEntryOfAFullCorpusIsChecked(t *testing.T) {
+func TestAnEntryOfAFullCorpusIsSavedAndChecked(t *testing.T) {
 	c, random := &twinCheck{}, rand.New(rand.NewPCG(1, 1))
+
+	// In a search without jobs, this is a native worker, which saves no states and so needs no program.
 	w := &worker{Runner: &runner.Runner{Trace: new(sequence.Trace)}, search: &search{},
 		twins:     &twinScheduler{checks: []*twinCheck{c}},
 		generator: &stepGenerator{valueGenerator: &valueGenerator{Generator: &generate.Generator{Rand: random}}}}
-	w.index = w.search.options.Jobs // a native worker saves no states, and so needs no program
 	for range maxCorpusEntries {
 		w.corpus = append(w.corpus, &corpusEntry{})
 	}
 
+	w.seeding, w.seedsAreUnsaved = true, true
 	w.addEntry(newEdge, newEdge)
+	if e := w.latestEntry; !slices.Contains(w.corpus, e) || e.trace != w.Trace || e.seeded {
+		t.Errorf("the latest entry is %+v, want the new one, to be saved", e)
+	}
 	if trace, _ := c.next(); trace != w.Trace {
 		t.Error("the new entry is not checked")
 	}
