@@ -63,7 +63,7 @@ func prefixMatches(path, pattern []string) bool {
 // root is answerRoot for two responses, and "" for memory.
 func (rn *runner) differences(root string, known noise, a, b *image.Image) []image.Difference {
 	return image.DifferencesExcept(a, b, func(d image.Difference) bool {
-		return known[root+d.Kind] || rn.ignores(root, d)
+		return known.has(root, d) || rn.ignores(root, d)
 	})
 }
 

@@ -98,9 +98,9 @@ func (rn *runner) learnNoise(w *check, s script) noise {
 		known.learn(rn.runScript(s, how), rn.runScript(s, how))
 	}
 	young, old := rn.runScript(script{}, variant{}), rn.runScript(script{}, variant{settle: idleTime})
-	known.add("", image.Differences(young.end, old.end))
+	known.add("", young.end, old.end)
 	// A collection that the young machine has not filled yet is one difference. Its elements differ only later.
-	known.add("", image.Differences(old.cut, old.end))
+	known.add("", old.cut, old.end)
 	for _, d := range image.Differences(rn.runScript(script{}, w.base).end, rn.runScript(script{}, w.other).end) {
 		// Ignore a field that the variant sets even in an empty machine, such as a count of restores. A field that
 		// starts non-zero is still compared: it may be a limit that Restore forgets.
@@ -129,26 +129,30 @@ func (rn *runner) tries(w *check) int {
 	return 1
 }
 
-func (n noise) add(where string, found []image.Difference) {
-	for _, d := range found {
-		n[where+d.Kind] = true
-	}
+// add adds all paths at which a and b differ, however many. root is answerRoot for two responses, and "" for memory.
+func (n noise) add(root string, a, b *image.Image) {
+	image.DifferencesExcept(a, b, func(d image.Difference) bool {
+		n[root+d.Kind] = true
+		return true
+	})
 }
+
+func (n noise) has(root string, d image.Difference) bool { return n[root+d.Kind] }
 
 // learn adds the paths at which two identically treated machines differ.
 func (n noise) learn(a, b *outcome) {
-	n.add("", image.Differences(a.cut, b.cut))
-	n.add("", image.Differences(a.end, b.end))
+	n.add("", a.cut, b.cut)
+	n.add("", a.end, b.end)
 	for i := range a.answers {
-		n.add("answer", image.Differences(a.answers[i], b.answers[i]))
+		n.add(answerRoot, a.answers[i], b.answers[i])
 	}
 }
 
 // explains reports whether all differences between two images of memory are noise.
 func (n noise) explains(a, b *image.Image) bool {
-	return len(image.DifferencesExcept(a, b, func(d image.Difference) bool { return n[d.Kind] })) == 0
+	return len(image.DifferencesExcept(a, b, func(d image.Difference) bool { return n.has("", d) })) == 0
 }
 
-func (n noise) filter(where string, found []image.Difference) []image.Difference {
-	return slices.DeleteFunc(found, func(d image.Difference) bool { return n[where+d.Kind] })
+func (n noise) filter(root string, found []image.Difference) []image.Difference {
+	return slices.DeleteFunc(found, func(d image.Difference) bool { return n.has(root, d) })
 }

@@ -5,8 +5,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
 )
 
 // Limits on repeated runs. Some nondeterminism is rare: a map of two keys iterates in its other order only one time in
@@ -89,7 +87,7 @@ func (rn *runner) findLateWrite(s script) *finding {
 		}
 		known, rested := maps.Clone(idle), rn.restoredImage(after)
 		// Ignore values that differ in every snapshot, such as a timestamp.
-		known.add("", image.Differences(rested, rn.restoredImage(out.finalSnapshot)))
+		known.add("", rested, rn.restoredImage(out.finalSnapshot))
 		if d := rn.differences("", known, rn.restoredImage(before), rested); len(d) > 0 {
 			return &finding{check: lateWriteCheck, where: inSnapshot, differences: d, script: begin}
 		}

@@ -81,7 +81,7 @@ func unseenFinding(w *check, s script, base, other *outcome) *finding {
 // is waived if the commands added none.
 func (rn *runner) explained(base, other, alike *outcome) bool {
 	always := noise{}
-	always.add("", image.Differences(base.end, alike.end))
+	always.add("", base.end, alike.end)
 	if always.explains(base.end, other.end) {
 		return false
 	}
@@ -168,7 +168,7 @@ func (rn *runner) recordCoverage(s script, out *outcome) {
 		return
 	}
 	a, b, always := rn.runScript(script{}, variant{}), rn.runScript(script{}, variant{}), noise{}
-	always.add("", image.Differences(a.end, b.end))
+	always.add("", a.end, b.end)
 	for _, state := range []*image.Image{out.cut, out.end} {
 		rn.coverage.ignoredChange = rn.coverage.ignoredChange || !always.explains(a.end, state)
 		rn.coverage.memoryChange = rn.coverage.memoryChange || len(rn.differences("", always, a.end, state)) > 0

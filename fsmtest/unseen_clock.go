@@ -4,8 +4,6 @@ import (
 	"math"
 	"slices"
 	"time"
-
-	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
 )
 
 // Snapshots of equal machines may differ because Apply stored the time where the memory walk cannot see it, or
@@ -112,7 +110,7 @@ func groupsDiffer(a, b []*outcome) (differ, judged bool) {
 	}
 	// Memory that the other checks have let pass, such as an ignored field, may be what the snapshots differ in.
 	always := noise{}
-	always.add("", image.Differences(a[0].end, a[1].end))
+	always.add("", a[0].end, a[1].end)
 	differ = between > 2*within && always.explains(a[0].end, b[0].end)
 	return differ, differ || within+between == 0
 }
@@ -125,7 +123,7 @@ func (rn *runner) findUnseenVariation(s script) *finding {
 	}
 	emptyA, emptyB := rn.runScript(script{}, variant{}), rn.runScript(script{}, variant{settle: idleTime})
 	always := noise{}
-	always.add("", image.Differences(emptyA.end, emptyB.end))
+	always.add("", emptyA.end, emptyB.end)
 	var a, b *outcome
 	for range unseenRounds {
 		empty := rn.runScript(script{}, variant{})

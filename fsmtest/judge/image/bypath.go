@@ -6,7 +6,7 @@ const (
 	// maxListedSteps bounds the sum of the lengths of the paths that Differences lists.
 	maxListedSteps = 1 << 20
 	// maxRepeats bounds how often Differences compares shared objects again, since they can have exponentially many
-	// paths. After that, a difference inside such an object counts only at its first path.
+	// paths. After that, each further path to such an object is one difference.
 	maxRepeats = 1 << 16
 )
 
@@ -14,7 +14,7 @@ const (
 // caller that accepts differences by their Path, so that one path cannot stand for another:
 //
 //   - Paths and Kinds have all their steps, and a Kind has no bound of its own.
-//   - A difference inside a shared object is listed at each path to it.
+//   - A difference inside a shared object is listed at each path to it, up to maxRepeats.
 //   - A collection that is empty on one side is one difference.
 //   - Differences in goleveldb are left out.
 //   - The indexes of a table are compared even if its rows differ. A row's difference is listed only at the row.

@@ -59,14 +59,22 @@ func diamonds(leaf any) any {
 func TestAcceptedDifferencesCrowdOutNoOther(t *testing.T) {
 	type machine struct {
 		cache any
+		rows  [1]any
 		total int
 	}
-	before, _ := ownRule().Read(machine{diamonds(1), 1})
-	after, _ := ownRule().Read(machine{diamonds(2), 2})
+	read := func(name string) *Image {
+		row := &thing{name: name}
+		state, _ := ownRule().Read(machine{cache: diamonds(row), rows: [1]any{row}, total: len(name)})
+		return state
+	}
 
-	found := DifferencesExcept(before, after, func(d Difference) bool { return strings.HasPrefix(d.Path, ".cache") })
-	if len(found) != 1 || found[0].Path != ".total" {
-		t.Errorf("got %d differences, want only that of total", len(found))
+	var paths []string
+	isInCache := func(d Difference) bool { return strings.HasPrefix(d.Path, ".cache") }
+	for _, d := range DifferencesExcept(read("a"), read("bb"), isInCache) {
+		paths = append(paths, d.Path)
+	}
+	if want := []string{".rows[0]", ".total"}; !slices.Equal(paths, want) {
+		t.Errorf("got %q, want %q", paths, want)
 	}
 }
 

@@ -98,6 +98,9 @@ func (d *differ) compare(at Difference) {
 	switch differs, wasCompared := d.entered[here]; {
 	case differs && d.byPath && d.repeats < maxRepeats:
 		d.repeats++
+	case differs && d.byPath:
+		d.report(at)
+		return
 	case differs:
 		d.found++
 		return
