@@ -39,11 +39,11 @@ func (s *Schedule) isInQuarterOfFaults(now time.Time) bool {
 	return s.Duration == 0 || 4*s.timeOf(now, Faults) < max(s.Duration, s.givenTime)
 }
 
-// owesFaults reports whether a timed search has tried too few faults to end. On a busy host, a quarter of the time
-// holds so few that a machine would pass which fails on a quiet one.
+// owesFaults reports whether a search that only time limits has tried too few faults to end. On a busy host, a quarter
+// of the time holds so few that a machine would pass which fails on a quiet one.
 func (s *Schedule) owesFaults(now time.Time) bool {
 	isOver := !s.owedFaultsBegan.IsZero() && now.Sub(s.owedFaultsBegan) >= overtime
-	return !isOver && s.triedFaults < min(int(s.Duration/timePerOwedFault), maxOwedFaults)
+	return s.Steps == 0 && !isOver && s.triedFaults < min(int(s.Duration/timePerOwedFault), maxOwedFaults)
 }
 
 // IsTurnOfOldDisk reports whether an upgrade may try another start on the old version's disk. Those count as Faults,

@@ -72,7 +72,7 @@ func (s *Schedule) Next(now time.Time, st State) (source Source, ok bool) {
 		return recorded, true
 	case st.Ready[Suspects]:
 		return Suspects, true
-	case st.Ready[Faults] && s.owesFaults(now):
+	case st.Ready[Faults] && !st.AwaitsRecording && s.owesFaults(now):
 		s.owedFaultsBegan = cmp.Or(s.owedFaultsBegan, now)
 		return Faults, true
 	}

@@ -76,6 +76,8 @@ func TestTurns(t *testing.T) {
 			jobs: map[Source]int{Given: 4, Mixed: endless, Grown: 1}}},
 		"large states wait for a recording": {want: "mmm", search: fakeSearch{limits: Limits{Steps: 30},
 			state: State{AwaitsRecording: true}, jobs: map[Source]int{Mixed: endless, Grown: 1}}},
+		"so do owed faults": {want: "mf", search: fakeSearch{limits: Limits{Duration: time.Minute}, jobTime: time.Hour,
+			state: State{AwaitsRecording: true}, jobs: map[Source]int{Mixed: endless, Faults: endless}}},
 		"a likely violation comes first": {want: "wg", search: fakeSearch{limits: Limits{Steps: 20},
 			state: State{HasLikelyViolation: true}, jobs: map[Source]int{Given: 1}}},
 		"suspects come after the budget": {want: "mmss", search: fakeSearch{limits: Limits{Steps: 20},
@@ -131,10 +133,11 @@ func TestASlowHostStillTriesItsFaults(t *testing.T) {
 		jobTime time.Duration
 		want    string
 	}{
-		"a quick host owes none":  {Limits{Duration: halfMinute}, time.Second, "mfmmmfmmmfmmmfmmmfmmmfmmmfmmmfm"},
-		"they follow the mixes":   {Limits{Duration: halfMinute}, 10 * time.Second, "mfmmfffff"},
-		"a short search owes few": {Limits{Duration: 10 * time.Second}, 10 * time.Second, "mff"},
-		"overtime has an end":     {Limits{Duration: halfMinute, Jobs: 8}, 6 * time.Minute, "mfff"},
+		"a quick host owes none":     {Limits{Duration: halfMinute}, time.Second, "mfmmmfmmmfmmmfmmmfmmmfmmmfmmmfm"},
+		"they follow the mixes":      {Limits{Duration: halfMinute}, 10 * time.Second, "mfmmfffff"},
+		"a short search owes few":    {Limits{Duration: 10 * time.Second}, 10 * time.Second, "mff"},
+		"a limit of steps owes none": {Limits{Duration: halfMinute, Steps: 20}, 10 * time.Second, "fmm"},
+		"overtime has an end":        {Limits{Duration: halfMinute, Jobs: 8}, 6 * time.Minute, "mfff"},
 	} {
 		f := fakeSearch{limits: c.limits, jobTime: c.jobTime, jobs: map[Source]int{Mixed: endless, Faults: endless}}
 		if got := f.turns(); got != c.want {

@@ -71,13 +71,11 @@ func (fs *faults) run(j *judge, next job) error {
 	return in.trySome(faultsPerJob)
 }
 
-// mayContinue counts a fault that was tried, and reports whether there is time for another. It also updates the display
-// of progress.
+// mayContinue reports whether there is time for another fault. It also updates the display of progress.
 func (fs *faults) mayContinue() bool {
 	s := fs.search
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.schedule.NoteFault()
 	s.reportProgress()
 	return fs.hangs < maxFaultHangs && s.schedule.HasTimeForFaults(time.Now())
 }
@@ -184,6 +182,9 @@ func (in injector) trySome(n int) error {
 			break
 		}
 		in.tryFault(t)
+		// A fault that cannot be judged counts too. Otherwise a machine with only such faults would run for all
+		// overtime.
+		in.search.update(in.search.schedule.NoteFault)
 		goesOn = in.search.faults.mayContinue()
 	}
 
