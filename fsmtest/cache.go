@@ -1,6 +1,7 @@
 package fsmtest
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsmtest/judge/image"
@@ -19,7 +20,7 @@ func (rn *runner) learnCaches(s script, found []image.Difference, known noise) {
 			suspects = append(suspects, d)
 		}
 	}
-	suspects = onePerKind(suspects)
+	suspects = slices.DeleteFunc(suspects, repeatsKind())
 
 	tried := map[string]bool{}
 	for _, e := range append(append([]entry(nil), s.entries...), s.other...) {
@@ -44,8 +45,8 @@ func (rn *runner) probe(before []entry, e entry, suspects []image.Difference, kn
 	s := script{entries: append(append([]entry(nil), before...), first, second), cut: len(before) + 1}
 	saved, next := rn.runScript(s, restoreCheck.base), rn.runScript(s, restoreCheck.other)
 	lost := image.Differences(saved.cut, next.cut)
-	changed := onePerKind(image.Differences(saved.cut, saved.end))
-	missing := onePerKind(image.Differences(saved.end, next.end))
+	changed := image.DifferencesExcept(saved.cut, saved.end, repeatsKind())
+	missing := image.DifferencesExcept(saved.end, next.end, repeatsKind())
 	back := func(d image.Difference) bool { return !overlapsPath(changed, d.Kind) && !overlapsPath(missing, d.Kind) }
 	whole := false
 	for _, d := range lost {
@@ -62,17 +63,15 @@ func (rn *runner) probe(before []entry, e entry, suspects []image.Difference, kn
 	return left
 }
 
-// onePerKind returns the first difference of each Kind. A large state can have very many differences, but has few
-// Kinds.
-func onePerKind(all []image.Difference) (first []image.Difference) {
+// repeatsKind returns a function that reports whether it has already seen a difference of the same Kind. A large state
+// can have very many differences, but has few Kinds.
+func repeatsKind() func(image.Difference) bool {
 	seen := map[string]bool{}
-	for _, d := range all {
-		if !seen[d.Kind] {
-			seen[d.Kind] = true
-			first = append(first, d)
-		}
+	return func(d image.Difference) bool {
+		isRepeat := seen[d.Kind]
+		seen[d.Kind] = true
+		return isRepeat
 	}
-	return first
 }
 
 // overlapsPath reports whether the path pattern of any difference in found overlaps the pattern kind, meaning that one

@@ -36,7 +36,7 @@ func (rn *runner) shrink(f *finding, known noise, until time.Time) *finding {
 	}
 
 	if first.where == inMemory && f.where == inMemory {
-		kinds := finding{differences: onePerKind(f.differences)}
+		kinds := finding{differences: slices.DeleteFunc(slices.Clone(f.differences), repeatsKind())}
 		f.dropped = slices.DeleteFunc(slices.Clone(first.differences), kinds.shows)
 	}
 	return f

@@ -5,16 +5,17 @@ import "slices"
 const (
 	// maxListedSteps bounds the sum of the lengths of the paths that Differences lists.
 	maxListedSteps = 1 << 20
-	// maxRepeats bounds how often Differences compares shared objects again, since they can have exponentially many
-	// paths. After that, each further path to such an object is one difference.
-	maxRepeats = 1 << 16
+	// maxRepeatedWork bounds the parts and path steps of the shared objects that Differences compares again, since
+	// those can have exponentially many paths. It suffices for about half a million small rows. After that, each
+	// further path to such an object is one difference, so that none goes unreported.
+	maxRepeatedWork = 1 << 22
 )
 
 // Differences lists the deepest paths at which a and b differ, up to maxListedSteps. It is like Distinct, for a
 // caller that accepts differences by their Path, so that one path cannot stand for another:
 //
 //   - Paths and Kinds have all their steps, and a Kind has no bound of its own.
-//   - A difference inside a shared object is listed at each path to it, up to maxRepeats.
+//   - A difference inside a shared object is listed at each path to it, up to maxRepeatedWork.
 //   - A collection that is empty on one side is one difference.
 //   - Differences in goleveldb are left out.
 //   - The indexes of a table are compared even if its rows differ. A row's difference is listed only at the row.
@@ -22,8 +23,7 @@ func Differences(a, b *Image) []Difference {
 	return DifferencesExcept(a, b, func(Difference) bool { return false })
 }
 
-// DifferencesExcept is Differences without those that the caller accepts. They do not count against maxListedSteps, so
-// they cannot crowd out any other.
+// DifferencesExcept is Differences without those that the caller accepts. They do not count against maxListedSteps.
 func DifferencesExcept(a, b *Image, isAccepted func(Difference) bool) []Difference {
 	d := differ{byPath: true, isAccepted: isAccepted, entered: map[visit]bool{}}
 	d.compare(Difference{Before: a, After: b, Stored: a.is(storeRoot) || b.is(storeRoot)})

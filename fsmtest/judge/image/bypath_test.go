@@ -2,6 +2,7 @@ package image
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -75,6 +76,22 @@ func TestAcceptedDifferencesCrowdOutNoOther(t *testing.T) {
 	}
 	if want := []string{".rows[0]", ".total"}; !slices.Equal(paths, want) {
 		t.Errorf("got %q, want %q", paths, want)
+	}
+}
+
+func TestManySharedRowsKeepTheirPaths(t *testing.T) {
+	read := func(name string) *Image {
+		rows := make([]*thing, 70_000)
+		for i := range rows {
+			rows[i] = &thing{name: name + strconv.Itoa(i)}
+		}
+		state, _ := ownRule().Read([2][]*thing{rows, slices.Clone(rows)})
+		return state
+	}
+
+	isName := func(d Difference) bool { return strings.HasSuffix(d.Path, ".name") }
+	if found := DifferencesExcept(read("a"), read("b"), isName); len(found) > 0 {
+		t.Errorf("got a difference at %s, but only names differ", found[0].Path)
 	}
 }
 

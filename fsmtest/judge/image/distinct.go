@@ -38,8 +38,8 @@ type differ struct {
 	list []Difference
 	// listedSteps is the sum of the lengths of the paths in list. Only Differences sets it.
 	listedSteps int
-	// repeats counts the comparisons of pairs that were compared before. Only Differences sets it.
-	repeats int
+	// repeatedWork counts the parts and path steps of the pairs that were compared again. Only Differences sets it.
+	repeatedWork int
 	// found counts all differences, listed or not.
 	found int
 	// counts has the number of differences in each group. Only Distinct uses it.
@@ -96,8 +96,8 @@ func (d *differ) compare(at Difference) {
 	// A shared pair is compared once. Differences compares it again at each path, if it differs.
 	here := visit{before: a, after: b, stored: at.Stored, inCollection: at.inCollection}
 	switch differs, wasCompared := d.entered[here]; {
-	case differs && d.byPath && d.repeats < maxRepeats:
-		d.repeats++
+	case differs && d.byPath && d.repeatedWork < maxRepeatedWork:
+		d.repeatedWork += len(a.Parts) + len(d.steps)
 	case differs && d.byPath:
 		d.report(at)
 		return
