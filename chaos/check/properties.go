@@ -46,7 +46,7 @@ func (p properties) finish() Finding {
 	if len(p) == 0 {
 		return Finding{State: Unseen, Of: "answers of properties", Reason: "the application was not judged"}
 	}
-	f := Finding{State: Held, Of: "answers of " + plural.Irregular(len(p), "property", "properties")}
+	f := Finding{State: Held, Of: "answers of " + plural.Of(len(p), "property")}
 	for _, e := range p {
 		f.Checked += e.Count
 		if e.Outcome != history.OK {
