@@ -28,7 +28,8 @@ const (
 type Limits struct {
 	// Steps ends the search after so many judged entries. 0 means no limit.
 	Steps uint64
-	// Duration ends the search after so much time, unless it has tried too few faults. 0 means no limit.
+	// Duration ends the search after so much time. Without Steps, a search that has tried too few faults goes on.
+	// 0 means no limit.
 	Duration time.Duration
 	// Jobs is the number of jobs that run at a time.
 	Jobs int

@@ -15,7 +15,8 @@ type Options struct {
 	Seed uint64
 	// Steps ends the search after so many judged entries. 0 means no limit.
 	Steps uint64
-	// Duration ends the search after so much time, unless it has tried too few faults. 0 means no limit.
+	// Duration ends the search after so much time. Without Steps, a search that has tried too few faults goes on.
+	// 0 means no limit.
 	Duration time.Duration
 	// FinishRecorded lets the search outlast Duration, by up to ten minutes, until it has judged all given logs.
 	FinishRecorded bool

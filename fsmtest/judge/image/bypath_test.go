@@ -95,6 +95,24 @@ func TestManySharedRowsKeepTheirPaths(t *testing.T) {
 	}
 }
 
+func TestAListThatAllRowsShareIsComparedWithinTheBound(t *testing.T) {
+	const rows = 5000
+	read := func(length int) *Image {
+		shared := make([]int, length)
+		state, _ := ownRule().Read(slices.Repeat([]*[]int{&shared}, rows))
+		return state
+	}
+
+	calls := 0
+	DifferencesExcept(read(1), read(rows), func(Difference) bool {
+		calls++
+		return true
+	})
+	if most := maxRepeatedWork + 3*rows; calls > most {
+		t.Errorf("got %d differences, want at most %d", calls, most)
+	}
+}
+
 func TestDifferencesIsBounded(t *testing.T) {
 	if got := len(pathsOf(ownRule(), diamonds(1), diamonds(2))); got != maxListedSteps/60+1 {
 		t.Errorf("got %d paths", got)

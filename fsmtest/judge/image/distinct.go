@@ -97,7 +97,7 @@ func (d *differ) compare(at Difference) {
 	here := visit{before: a, after: b, stored: at.Stored, inCollection: at.inCollection}
 	switch differs, wasCompared := d.entered[here]; {
 	case differs && d.byPath && d.repeatedWork < maxRepeatedWork:
-		d.repeatedWork += len(a.Parts) + len(d.steps)
+		d.repeatedWork += max(len(a.Parts), len(b.Parts)) + len(d.steps)
 	case differs && d.byPath:
 		d.report(at)
 		return
